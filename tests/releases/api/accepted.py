@@ -4,11 +4,6 @@ COMMIT_IN_VOTES = (
     "0.1.1 added the field `committed`, and programs of that release may use it. The current "
     "API cannot match both 0.1.0 and 0.1.1, so it follows 0.1.1."
 )
-INTERNAL_CONSTRUCTOR = (
-    "Programs get a session from `Group.session`. The constructor of `Session` is undocumented, "
-    "and takes an internal object of the native module."
-)
-AIO_SESSION = "raftcore._host.aio.Session.__init__"
 STEP_DOWN = {
     "raftcore._raftcore.Config.__new__: Parameter default was changed step_down_on_removal": (
         "With the old default of step_down_on_removal, a leader that had removed itself led "
@@ -47,11 +42,7 @@ ACCEPTED: dict[tuple[str, str], dict[str, str]] = {
         **{f"raftcore-blocks: {line}": BLOCKS for line in BLOCKS_OF_0_1_0},
     },
     ("python", "0.1.0"): STEP_DOWN,
-    ("python", "0.1.1"): {
-        **STEP_DOWN,
-        f"{AIO_SESSION}: Parameter was removed group": INTERNAL_CONSTRUCTOR,
-        f"{AIO_SESSION}: Positional parameter was moved native": INTERNAL_CONSTRUCTOR,
-    },
+    ("python", "0.1.1"): STEP_DOWN,
     ("python", "0.1.2"): STEP_DOWN,
 }
 """Maps a language and a release to its accepted API breaks: each line of the API checker's report,

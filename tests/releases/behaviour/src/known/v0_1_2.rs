@@ -259,7 +259,7 @@ fn is_bootstrapped(case: &Case<'_>) -> bool {
 }
 
 /// Whether the node has no stored membership, and its log does not begin with the bootstrap entries
-/// that add the founders (initial members).
+/// that add the founders.
 fn lacks_founders(case: &Case<'_>) -> bool {
     case.past.is_joiner && !is_bootstrapped(case)
 }
