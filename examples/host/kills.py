@@ -45,10 +45,16 @@ class Member:
                 self.command, cwd=self.folder, text=True,
                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors)
 
+    def has_ended(self) -> bool:
+        assert self.process
+        return self.process.poll() is not None
+
     def kill(self) -> None:
         assert self.process
         if (code := self.process.poll()) is not None:
-            self.log.errors.append(f"member {self.number} ended by itself with {code}")
+            said = (self.folder / f"log-{self.number}").read_text(errors="replace").splitlines()
+            self.log.errors.append(
+                f"member {self.number} ended by itself with {code}: {''.join(said[-1:])}")
         self.process.kill()
         self.process.wait()
 
@@ -135,6 +141,27 @@ class Log:
                                f"{both[:10]}")
 
 
+class Ended(Exception):
+    """A member has ended without being killed. `Member.kill` reports why."""
+
+
+def check_running(members: list[Member]) -> None:
+    if any(member.has_ended() for member in members):
+        raise Ended
+
+
+def list_jobs(members: list[Member]) -> dict[int, str] | None:
+    """The jobs in the queue by number, or None if the group does not answer."""
+    end = time.monotonic() + PATIENCE
+    while time.monotonic() < end:
+        check_running(members)
+        answer = members[0].ask("list")
+        if answer and not answer[-1]:
+            pairs = (line.split(" ", 1) for line in answer if line[:1].isdecimal())
+            return {int(number): job for number, job in pairs}
+    return None
+
+
 def run_round(members: list[Member], log: Log, choose: random.Random) -> None:
     """Lets the clients work, kills some members, and starts them again."""
     stop = threading.Event()
@@ -146,6 +173,7 @@ def run_round(members: list[Member], log: Log, choose: random.Random) -> None:
         client.start()
     end = time.monotonic() + PATIENCE
     while len(log.jobs) < before + 20 and time.monotonic() < end:
+        check_running(members)
         time.sleep(0.01)
     if len(log.jobs) < before + 20:
         log.errors.append(f"no progress for {PATIENCE} seconds")
@@ -182,26 +210,32 @@ def main() -> int:
     members = [
         Member(number, [*commands[number % len(commands)], str(number), *tls], folder, log)
         for number in MEMBERS]
+    is_interrupted = False
     try:
         for _ in range(options.rounds):
             run_round(members, log, choose)
             if log.errors:
                 break
-        answer = None
-        end = time.monotonic() + PATIENCE
-        while time.monotonic() < end and (not answer or answer[-1]):
-            answer = members[0].ask("list")
-        pairs = (line.split(" ", 1) for line in answer or [] if line[:1].isdecimal())
-        log.check({int(number): job for number, job in pairs})
+        if (listed := list_jobs(members)) is None:
+            log.errors.append(f"no answer to `list` for {PATIENCE} seconds")
+        else:
+            log.check(listed)
         for member in members if tls else []:
             # Once a member has answered a request, it is known to be listening for TLS connections.
             member.ask("list")
             member.check_tls(*tls)
+    except Ended:
+        pass
+    except KeyboardInterrupt:
+        is_interrupted = True
     finally:
         for member in members:
             member.kill()
-        if not log.errors:
+        if is_interrupted or not log.errors:
             shutil.rmtree(folder)
+    if is_interrupted:
+        print("interrupted: the members are stopped")
+        return 130
     for error in log.errors:
         print(f"seed {options.seed}, {folder}: {error}")
     if not log.errors:
