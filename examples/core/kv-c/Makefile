@@ -20,7 +20,7 @@ $(BUILD)/%.o: %.c | $(BUILD)
 
 # Converts the status page to the bytes of a C array. A copy of this folder also builds without it.
 PAGE = $(firstword $(wildcard page.html ../kv-go/page.html))
-NO_PAGE = Copy examples/core/kv-go/page.html from raftcore into the folder of kv-c, and run make.
+NO_PAGE = Copy examples/core/kv-go/page.html from raftcore into the folder of kv-c, and run make -B.
 $(BUILD)/page.o: $(BUILD)/page.inc
 $(BUILD)/page.inc: $(PAGE) | $(BUILD)
 	$(if $(PAGE),cat $(PAGE),echo '$(NO_PAGE)') | od -An -v -tu1 | sed 's/[0-9][0-9]*/&,/g' > $@

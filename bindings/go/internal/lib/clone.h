@@ -1,16 +1,16 @@
 /* Used when libraftcore is not installed: selects the library built in the raftcore checkout that
  * contains this module, or a copy of that library and its headers in a vendor folder. */
-#if __has_include("libraftcore-clone.a") && __has_include("./raftcore_host.h")
-#include "./raftcore_host.h"
-#elif __has_include("../../../../../../../modules.txt")
-#error `go mod vendor` does not copy libraftcore from a clone. With RAFTCORE set to the clone, \
-run: cp "$RAFTCORE"/include/raftcore*.h "$RAFTCORE"/bindings/go/internal/lib/libraftcore-clone.a \
-vendor/github.com/raftcore/raftcore/bindings/go/internal/lib
-#elif __has_include("libraftcore-clone.a")
+#if __has_include("../../../../include/raftcore.h") && __has_include("libraftcore-clone.a")
 #include "../../../../include/raftcore.h"
 #include "../../../../include/raftcore_host.h"
 #elif __has_include("../../../../include/raftcore.h")
 #error libraftcore is missing. Run `make lib` in the clone of raftcore; it needs Rust.
+#elif __has_include("libraftcore-clone.a")
+#include "raftcore_host.h"
+#elif __has_include("../../../../../../../modules.txt")
+#error `go mod vendor` does not copy libraftcore from a clone. With RAFTCORE set to the clone, \
+run: cp "$RAFTCORE"/include/raftcore*.h "$RAFTCORE"/bindings/go/internal/lib/libraftcore-clone.a \
+vendor/github.com/raftcore/raftcore/bindings/go/internal/lib
 #else
 #error libraftcore is not installed. In a clone of raftcore, run `make lib && sudo tools/install`.
 #endif
