@@ -7,6 +7,8 @@ BENCH_groups := benches/host/groups
 BENCH_log := benches/log/run
 export PYTHONDONTWRITEBYTECODE := 1
 export PREFIX LIBDIR MANDIR DESTDIR
+# What is installed, published or measured is optimised, whatever the environment says.
+lib install dist bench: export RAFTCORE_PROFILE := release
 
 # `make help` lists the targets whose description follows ##, `make help-all` also those with ###.
 list = awk -F ':.* $(1) ' '/^[a-z-]+:.* $(1) / { printf "  make %-15s %s\n", $$1, $$2 }' Makefile
@@ -28,7 +30,7 @@ demo: ## groups in C, Go and Python live through kills and more; KEEP=1 leaves o
 LINK := target/$(if $(filter dev,$(RAFTCORE_PROFILE)),debug,release)/libraftcore.a -lpthread -ldl -lm
 # Builds the Go program in a folder. Go does not notice a new library, so the old program goes first.
 go_build = rm -f $(2) && eval "$$(bindings/go/run env)" && \
-	go -C $(1) build -tags raftcore_static -o $(CURDIR)/$(2) .
+	go -C $(1) build -tags raftcore_static -o "$(CURDIR)/$(2)" .
 
 lib-for-c:
 	cargo build --profile $(or $(RAFTCORE_PROFILE),release) --locked -p raftcore-ffi

@@ -100,7 +100,8 @@ def start(job: Job) -> Running:
     environment = dict(os.environ, CARGO_TERM_COLOR="never", NO_COLOR="1",
                        PYTHONDONTWRITEBYTECODE="1", MAKEFLAGS="--no-print-directory",
                        **QUICK_BUILDS)
-    for name in ("KEEP", "SEED"):  # These variables would change the tests' behaviour.
+    # These variables would change the tests' behaviour.
+    for name in ("KEEP", "SEED", "CARGO_TARGET_DIR"):
         environment.pop(name, None)
     script = "\n".join(f"cat <<'EOT'\n$ {command}\nEOT\n{command}" for command in job.commands)
     # Give the job its own process group, but not its own session (`setsid`). Linux may share the
@@ -278,6 +279,8 @@ def main() -> int:
     if options.setup and subprocess.call([ROOT / "tools/setup", setup_purpose(jobs)]):
         return 1
     LOGS.mkdir(parents=True, exist_ok=True)
+    print(f"Running {len(jobs)} test suites. Each prints a line when it ends, which can take "
+          f"minutes. The logs are in {LOGS.relative_to(ROOT)}.", flush=True)
     started = time.monotonic()
     results = list(run(jobs, cores))
     print(f"  {'':<{NAME_WIDTH}} {time.monotonic() - started:14.1f} s in all")
