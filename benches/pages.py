@@ -132,9 +132,10 @@ LOG_SECTIONS = {
 }
 
 README_CORE = """**The core**: CPU ns for an entry of 128 bytes on three members, without disk and
-network (PySyncObj uses sockets). Each peer runs its best variant; the better figure is bold."""
+network (PySyncObj uses sockets). A cell has our figure, then that of the peer's best variant."""
 README_HOST = """**The host**: three processes on one machine, with synced writes of 16 bytes. The
-host in C, openraft and NuRaft are not measured. [All figures](docs/src/performance.md)."""
+better figure is bold. A dash, and the host in C, are not measured
+([all figures](docs/src/performance.md))."""
 # The rows of README's tables. Each is (title, raftcore in one language, the variants of its peer).
 CORE_PAIRS = [
     ("Rust / raft-rs 0.7", "raftcore", ["raft-rs", "raft-rs-best"]),
@@ -144,10 +145,10 @@ CORE_PAIRS = [
     ("Python / PySyncObj 0.3", "raftcore-python", ["pysyncobj"]),
 ]
 HOST_PAIRS = [
-    ("Rust / libraft, in C", "raftcore", ["libraft"]),
+    ("Rust / libraft (C)", "raftcore", ["libraft"]),
     ("Go / dragonboat v4", "raftcore-go", ["dragonboat"]),
     ("Go / hashicorp/raft 1.7", "raftcore-go", ["hashicorp"]),
-    ("Python", "raftcore-python", []),
+    ("Python / PySyncObj", "raftcore-python", []),
 ]
 # The columns of the core's table. Each is (title, workload, variant).
 CORE_COLUMNS = [
@@ -160,7 +161,7 @@ CORE_COLUMNS = [
 HOST_COLUMNS = [
     ("one writer: median ms", "one writer, 16 bytes", "p50", min),
     ("256 callers: writes/s", "256 writes in flight, 16 bytes", "rate", max),
-    ("reads/s", "256 reads in flight", "rate", max),
+    ("256 callers: reads/s", "256 reads in flight", "rate", max),
 ]
 MISSING = "\N{EN DASH}"
 
@@ -276,7 +277,7 @@ def pair(figures: dict[str, float], ours: str, peers: list[str], best: Callable)
     if ours not in figures:
         return MISSING
     if not (theirs := [figures[name] for name in peers if name in figures]):
-        return f"{number(figures[ours])} / {MISSING}" if peers else number(figures[ours])
+        return f"{number(figures[ours])} / {MISSING}"
     both = (figures[ours], best(theirs))
     return " / ".join(f"**{number(one)}**" if one == best(both) else number(one) for one in both)
 
@@ -287,7 +288,7 @@ def pair_table(pairs: list[tuple], columns: dict[str, tuple[dict[str, float], Ca
         [title, *(pair(figures, ours, peers, best) for figures, best in columns.values())]
         for title, ours, peers in pairs
     ]
-    return grid(["raftcore in / peer", *columns], lines)
+    return grid(["raftcore / peer", *columns], lines)
 
 
 def short_core(rows: list[dict]) -> str:

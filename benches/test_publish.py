@@ -86,8 +86,7 @@ def whole_run() -> record.Run:
     group = [{"rate": 777, "rate of lone": 0.2, "rest cpu": 0.5, "rested": 7, "awake": 0}]
     groups = {"raftcore, 1,000 groups": group, "raftcore, 100,000 groups": group}
     tables = {
-        "host": {title: host for _, title, _, _ in pages.HOST_COLUMNS}
-        | {summary.LARGE: host},
+        "host": {title: host for _, title, _, _ in pages.HOST_COLUMNS} | {summary.LARGE: host},
         "groups": dict.fromkeys(pages.GROUPS_SECTIONS, groups),
         "log": dict.fromkeys(["Batches of 1", *pages.LOG_SECTIONS], {"floor": [{"p50_us": 9}]}),
     }
@@ -182,7 +181,7 @@ class Pages(unittest.TestCase):
 
     def test_the_readme_names_the_other_libraries_and_matches_the_result_pages(self) -> None:
         texts = publish.texts(whole_run())
-        self.assertIn("| Rust / libraft, in C | 1 / \N{EN DASH} | 4,000 / ", texts["README.md"])
+        self.assertIn("| Rust / libraft (C) | 1 / \N{EN DASH} | 4,000 / ", texts["README.md"])
         self.assertIn("| raftcore | 4,000 |", texts["benches/RESULTS-host.md"])
 
     def test_the_readme_shows_the_best_variant_of_a_peer(self) -> None:
