@@ -3,6 +3,7 @@ time depends on other load."""
 
 import asyncio
 import os
+import statistics
 import subprocess
 import sys
 import time
@@ -21,10 +22,9 @@ def cpu_seconds(code):
 
 
 def test_importing_takes_little_more_than_starting_python():
-    # Alternate the two measurements and take each minimum, so that load affects both alike.
+    # Compare neighbouring measurements, because the speed of a shared processor varies.
     rounds = [(cpu_seconds("pass"), cpu_seconds("import raftcore")) for _ in range(10)]
-    bare, with_raftcore = (min(times) for times in zip(*rounds, strict=True))
-    assert with_raftcore - bare < 1.5 * bare
+    assert statistics.median((with_raftcore - bare) / bare for bare, with_raftcore in rounds) < 1.5
 
 
 def test_idle_nodes_take_less_than_a_hundredth_of_a_core():
