@@ -87,8 +87,10 @@ PARTS = [
         cargo test --locked --no-fail-fast -p raft-sim
         {RUST_EXAMPLES}""",
          soak=f"env SEED=$SEED SECONDS=$DURATION {LOG_SOAK}"),
-    Part("tests/sanitize", ci="tests/sanitize/run c", long="tests/sanitize/run rust threads"),
-    Part("python", quick="python/check quick", ci="python/check", after=BUILD),
+    Part("tests/sanitize", long="tests/sanitize/run"),
+    Part("python", quick="python/check quick", ci="""
+        python/check slow
+        python/check types""", long="python/check pytest", after=BUILD),
     Part("check", quick="tools/tidy.py", ci="make --silent check"),
     Part("raft-sim", quick=f"""
         {SIM_DEBUG} --seeds 1..101 --jobs 1 --summary
