@@ -38,7 +38,6 @@ from . import (
     ForkedError,
     MemoryStorage,
     Message,
-    MessageKind,
     OutcomeUnknown,
     Position,
     ProposalDropped,
@@ -56,7 +55,9 @@ from . import (
     UsageError,
 )
 from ._core.node_log import NodeLog, Storage
+from ._core.proposals import Proposals
 from ._core.reads import Reads
+from ._core.sender import Sender
 from ._functions import check_not_generator
 from ._host.aio import Group, Host, Session, replicated, restore_backup
 
@@ -175,27 +176,6 @@ class SnapshotRestored:
 Event = LeaderChanged | RoleChanged | MembersChanged | SnapshotRestored
 
 
-class _Waiter:
-    """A caller that is waiting for its proposed entry to be applied."""
-
-    __slots__ = ("future", "term")
-
-    def __init__(self, term: int, future: asyncio.Future[Any]) -> None:
-        self.term = term
-        self.future = future
-
-    def resolve(self, result: object) -> None:
-        if not self.future.done():
-            self.future.set_result(result)
-
-    def fail(self, error: BaseException) -> None:
-        if not self.future.done():
-            self.future.set_exception(error)
-            # Mark the exception as retrieved, so that asyncio does not log it if no caller awaits
-            # the future any more.
-            self.future.exception()
-
-
 class Node:
     """One member of a group, driven by the running event loop.
 
@@ -231,12 +211,7 @@ class Node:
         check_not_generator("argument 'restore'", restore)
         self._config = config
         self._log = NodeLog(config, storage)
-        self._transport = transport
-        self._send_snapshot: Callable[[int, Message], None] | None = getattr(
-            transport, "send_snapshot", None
-        )
-        # The members for which a failed send was logged recently.
-        self._warned: set[int] = set()
+        self._sender = Sender(config.id, transport, self._log, self.report_snapshot)
         self._apply = apply
         self._restore = restore
         self._tick_seconds = tick_seconds
@@ -245,7 +220,7 @@ class Node:
         self._outstanding: Ready | None = None
         self._wake = asyncio.Event()
         self._changed = asyncio.Event()
-        self._waiters: dict[int, _Waiter] = {}
+        self._proposals = Proposals()
         election_ticks = config.election_timeout_ticks
         self._limit_ticks = _LIMIT_ELECTIONS * election_ticks
         self._reads = Reads(self._request_read, _RETRY_ELECTIONS * election_ticks)
@@ -530,10 +505,10 @@ class Node:
         self._fail_pending_calls()
 
     async def _handle(self, ready: Ready) -> None:
-        await self._send(ready, after_sync=False)
+        await self._sender.send(ready.messages)
         if ready.entries or ready.hard_state is not None or ready.snapshot is not None:
             await self._log.persist(ready)
-        await self._send(ready, after_sync=True)
+        await self._sender.send(ready.messages_after_sync)
         if ready.snapshot is not None:
             if self._restore is None:
                 raise StoppedError("a snapshot was received, but the node has no restore function")
@@ -551,62 +526,12 @@ class Node:
             # later `apply` call is suspended.
             self._applied = entry.index
 
-    async def _send(self, ready: Ready, *, after_sync: bool) -> None:
-        messages = ready.messages_after_sync if after_sync else ready.messages
-        if self._transport is None or not messages:
-            return
-        outgoing = ready.outgoing_after_sync if after_sync else ready.outgoing
-        batches: dict[int, list[bytes]] = {}
-        with_snapshot: set[int] = set()
-        for message, (to, data) in zip(messages, outgoing, strict=True):
-            if message.kind is not MessageKind.SNAPSHOT:
-                batches.setdefault(to, []).append(data)
-            elif self._send_snapshot is not None:
-                if not self._try_send(self._send_snapshot, to, message):
-                    self._open().report_snapshot(to, SnapshotStatus.FAILED)
-            else:
-                try:
-                    whole = await self._log.encode_snapshot(message)
-                except FolderError as error:
-                    _log.warning("node %d: cannot send a snapshot to %d: %s", self.id, to, error)
-                    self._open().report_snapshot(to, SnapshotStatus.FAILED)
-                else:
-                    batches.setdefault(to, []).append(whole)
-                    with_snapshot.add(to)
-        for to, batch in batches.items():
-            is_sent = self._try_send(self._transport.send, to, batch)
-            if to in with_snapshot:
-                # Report a snapshot as delivered once it is sent, because the transport does not
-                # confirm its arrival. The next heartbeat response shows the leader the actual state
-                # of the member's log.
-                status = SnapshotStatus.FINISHED if is_sent else SnapshotStatus.FAILED
-                self._open().report_snapshot(to, status)
-
-    def _try_send(self, send: Callable[[int, Any], None], to: int, what: object) -> bool:
-        """Call the transport, and return False if it raises. Raft resends lost messages."""
-        try:
-            send(to, what)
-        # `send` is synchronous, so a CancelledError comes from the transport, not from this task.
-        except (Exception, asyncio.CancelledError) as error:
-            if to not in self._warned:
-                self._warned.add(to)
-                text = "node %d: messages to %d are lost, because the transport raised %r"
-                _log.warning(text, self.id, to, error, exc_info=error)
-            return False
-        return True
-
     def _finish(self, ready: Ready) -> None:
         """Complete the callers' pending futures, now that this Ready is fully processed."""
         if ready.snapshot is not None:
             self._applied = ready.snapshot.index
             self._emit(SnapshotRestored(ready.snapshot.position, ready.snapshot.conf_state))
-        if self._waiters:
-            for index, term, _, _ in ready.committed.rows():
-                waiter = self._waiters.pop(index, None)
-                if waiter is not None and waiter.term == term:
-                    waiter.resolve(self._results.get(index))
-                elif waiter is not None:
-                    waiter.fail(OutcomeUnknown("another leader's entry replaced the proposal"))
+        self._proposals.applied(ready.committed, self._results)
         self._results.clear()
         if (last := ready.committed.last) is not None:
             self._applied = last.index
@@ -621,15 +546,10 @@ class Node:
         status = self._open().status()
         if (status.role, status.term) != self._checked:
             self._checked = status.role, status.term
-            lost = [
-                index
-                for index, waiter in self._waiters.items()
-                if status.role != Role.LEADER or waiter.term != status.term
-            ]
-            for index in lost:
-                self._waiters.pop(index).fail(
-                    OutcomeUnknown("leadership was lost before the entry was applied")
-                )
+            self._proposals.fail_if(
+                lambda term, _: status.role != Role.LEADER or term != status.term,
+                "leadership was lost before the entry was applied",
+            )
         if ready.soft_state is not None:
             self._emit(RoleChanged(ready.soft_state.role, status.term))
             self._emit(LeaderChanged(ready.soft_state.leader, status.term))
@@ -667,10 +587,8 @@ class Node:
         return raw
 
     def _expect(self, position: Position) -> asyncio.Future[Any]:
-        future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
-        self._waiters[position.index] = _Waiter(position.term, future)
         self._wake.set()
-        return future
+        return self._proposals.add(position)
 
     def _request_read(self, context: bytes) -> None:
         # Without a leader, the read request is dropped. It is sent again once a leader is known.
@@ -691,7 +609,7 @@ class Node:
             return
         self._ticks += 1
         if self._ticks % (_WARNING_ELECTIONS * self._config.election_timeout_ticks) == 0:
-            self._warned.clear()
+            self._sender.warn_again()
         try:
             self._raw.tick()
             self._reads.tick()
@@ -709,17 +627,12 @@ class Node:
         """Fail all pending proposals and reads if a storage call has been hanging for too long."""
         if self._log.tick(self._limit_ticks):
             text = f"the storage did not finish a write within {self._limit_ticks} ticks"
-            self._fail_waiters(lambda: OutcomeUnknown(text))
+            self._proposals.fail_all(lambda: OutcomeUnknown(text))
             self._reads.fail_all(lambda: StorageError(text))
 
     def _emit(self, event: Event) -> None:
         for queue in self._subscribers:
             queue.put_nowait(event)
-
-    def _fail_waiters(self, error: Callable[[], Exception]) -> None:
-        for waiter in self._waiters.values():
-            waiter.fail(error())
-        self._waiters.clear()
 
     def _fail_pending_calls(self) -> None:
         def stopped() -> StoppedError:
@@ -727,7 +640,7 @@ class Node:
             error.__cause__ = self._failure
             return error
 
-        self._fail_waiters(stopped)
+        self._proposals.fail_all(stopped)
         self._reads.fail_all(stopped)
         for queue in self._subscribers:
             queue.put_nowait(None)

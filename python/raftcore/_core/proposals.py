@@ -1,0 +1,60 @@
+"""The callers of an `aio.Node` that wait for their entries to be applied."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, Any
+
+from .._errors import OutcomeUnknown
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from .._raftcore import Entries, Position
+
+
+class Proposals:
+    """The pending proposals of one node."""
+
+    def __init__(self) -> None:
+        # The term of each proposal and its caller's future, by the index of its entry.
+        self._pending: dict[int, tuple[int, asyncio.Future[Any]]] = {}
+
+    def add(self, position: Position) -> asyncio.Future[Any]:
+        """Return a future for the result of the entry at `position`."""
+        future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
+        self._pending[position.index] = position.term, future
+        return future
+
+    def applied(self, entries: Entries, results: Mapping[int, object]) -> None:
+        """Complete the proposals at the indexes of `entries`. `results` are by index."""
+        if not self._pending:
+            return
+        for index, term, _, _ in entries.rows():
+            if index not in self._pending:
+                continue
+            proposed_in, future = self._pending.pop(index)
+            if proposed_in != term:
+                _fail(future, OutcomeUnknown("another leader's entry replaced the proposal"))
+            elif not future.done():
+                future.set_result(results.get(index))
+
+    def fail_if(self, is_lost: Callable[[int, int], bool], reason: str) -> None:
+        """Fail each proposal for which `is_lost(term, index)` is true with OutcomeUnknown."""
+        lost = [index for index, (term, _) in self._pending.items() if is_lost(term, index)]
+        for index in lost:
+            _fail(self._pending.pop(index)[1], OutcomeUnknown(reason))
+
+    def fail_all(self, error: Callable[[], Exception]) -> None:
+        """Fail every pending proposal."""
+        for _, future in self._pending.values():
+            _fail(future, error())
+        self._pending.clear()
+
+
+def _fail(future: asyncio.Future[Any], error: Exception) -> None:
+    if not future.done():
+        future.set_exception(error)
+        # Mark the exception as retrieved, so that asyncio does not log it if no caller awaits the
+        # future any more.
+        future.exception()
