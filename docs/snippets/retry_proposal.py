@@ -12,7 +12,7 @@ class Bank:
         self.balance, self.seen = 0, {}
 
     def apply(self, entry):
-        request, amount = entry.data.split(b":")
+        request, amount = entry.data.rsplit(b":", 1)
         if request not in self.seen:
             self.balance += int(amount)
             self.seen[request] = self.balance

@@ -1,9 +1,9 @@
 """A storage in SQLite for `raftcore.aio.Node`, and its test with `check_storage`.
 
-`Node.compact` changes only the `MemoryStorage` that `load` returned. So `persist` checks that
-storage for a newer snapshot, writes the snapshot to SQLite, and deletes the entries that it covers.
-A restart before that write loses nothing: the node starts from the previous snapshot and the longer
-log.
+The node puts its own snapshots only in the `MemoryStorage` that `load` returned. So `persist`
+checks that storage for a newer snapshot, writes the snapshot to SQLite, and deletes the entries
+that it covers. A restart before that write loses nothing: the node starts from the previous
+snapshot and the longer log.
 """
 
 import sqlite3
@@ -40,8 +40,8 @@ class SqliteLog:
         return memory
 
     def persist(self, ready):
-        # A snapshot to store has two possible sources: the leader, through the Ready, or
-        # `Node.compact`, which puts it in the memory storage.
+        # A snapshot to store has two possible sources: the leader, through the Ready, or this
+        # node, which puts it in the memory storage.
         snapshot = ready.snapshot or self.memory.snapshot()
         with self.db:
             self.db.execute("BEGIN IMMEDIATE")

@@ -21,6 +21,7 @@ import raftcore
 from raftcore.aio import Node
 
 IDLE_SECONDS = 10
+MAX_FRAME_BYTES = 1 << 30  # A snapshot is one frame. The length prefix allows less than 4 GiB.
 REFUSED = (
     raftcore.DecodeError, raftcore.InvalidMessage, raftcore.NotLeader, raftcore.ProposalDropped
 )
@@ -33,6 +34,8 @@ def context(member, address):
 
 async def read_frame(reader):
     (length,) = struct.unpack(">I", await reader.readexactly(4))
+    if length > MAX_FRAME_BYTES:
+        raise ConnectionError(f"a frame of {length} bytes is too large")
     return await reader.readexactly(length)
 
 
@@ -77,6 +80,8 @@ class TcpTransport:
             sender.add_done_callback(self.senders.discard)
         queue = self.queues[to]
         for data in messages:
+            if len(data) > MAX_FRAME_BYTES:
+                raise ValueError(f"a message of {len(data)} bytes exceeds MAX_FRAME_BYTES")
             if queue.full():
                 queue.get_nowait()
             queue.put_nowait(data)
@@ -125,7 +130,7 @@ class TcpTransport:
 class Member:
     """A node with its data folder, its transport and its state, which is a list of words."""
 
-    def __init__(self, id, address, founders=None):
+    def __init__(self, id, address, founders=None, snapshot_entries=10_000):
         self.founders = founders
         self.words = []
         self.storage = raftcore.DurableStorage(f"data/{id}")
@@ -135,12 +140,14 @@ class Member:
             storage=self.storage,
             transport=self.transport,
             apply=lambda entry: self.words.append(entry.data.decode()),
+            snapshot=self.snapshot,
             restore=self.restore,
+            snapshot_entries=snapshot_entries,
         )
 
-    def compact(self):
+    def snapshot(self):
         state = {"words": self.words, "addresses": json.dumps(self.transport.known_addresses())}
-        self.node.compact(self.node.applied, json.dumps(state).encode())
+        return json.dumps(state).encode()
 
     def restore(self, snapshot):
         state = json.loads(snapshot.data)
@@ -174,12 +181,13 @@ async def main():
     async with asyncio.timeout(60), contextlib.AsyncExitStack() as stack:
         members = {}
         for id, at in founders.items():
-            members[id] = await stack.enter_async_context(Member(id, at, founders).running())
+            # Compact the log at once, so that the fourth member has to join from a snapshot.
+            member = Member(id, at, founders, snapshot_entries=1)
+            members[id] = await stack.enter_async_context(member.running())
         leader = members[await members[1].node.wait_for_leader()]
         await leader.node.propose(b"over TCP")
 
         await leader.node.add_learner(4, context(4, fourth))
-        leader.compact()  # After a compaction, a new member needs a snapshot that includes it.
         joiner = await stack.enter_async_context(Member(4, fourth).running())
         await joiner.node.read_index()  # Wait until the learner has caught up.
         await leader.node.add_voter(4)

@@ -17,9 +17,8 @@ import contextlib
 import logging
 import os
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Iterable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from inspect import isawaitable
 from typing import TYPE_CHECKING, Any, Protocol, Self, runtime_checkable
 
 from . import (
@@ -32,12 +31,14 @@ from . import (
     Config,
     ConfState,
     DurableStorage,
+    Entries,
     Entry,
     FolderError,
     FolderErrorReason,
     ForkedError,
     MemoryStorage,
     Message,
+    MessageKind,
     OutcomeUnknown,
     Position,
     ProposalDropped,
@@ -51,9 +52,13 @@ from . import (
     Status,
     StoppedError,
     StorageError,
+    StorageResponse,
     TransferFailed,
     UsageError,
 )
+from ._core.applier import Applier, Callbacks, Owner
+from ._core.compactor import Compactor
+from ._core.handover import Handover
 from ._core.node_log import NodeLog, Storage
 from ._core.proposals import Proposals
 from ._core.reads import Reads
@@ -181,12 +186,18 @@ class Node:
 
     `storage` holds the log. A DurableStorage keeps it on disk, and a MemoryStorage keeps it only
     until the process exits. `transport` sends messages. `apply(entry)` is called for each committed
-    payload in order, and may be a coroutine function; `propose` returns the result of `apply`.
-    `restore(snapshot)` replaces the application's state with the snapshot's. Without `apply`, your
-    program drives the node with `async for ready in node`.
+    payload in order; `propose` returns its result. Without `apply`, your program drives the node
+    with `async for ready in node`.
 
-    `apply` and `restore` must not make a call that waits for this node. Such a call would deadlock,
-    so it raises ReentryError. Calling `wait_for_leader` is allowed if a leader is already known.
+    `snapshot()` returns the application's state as bytes, and `restore(snapshot)` replaces the
+    state with `snapshot.data`. The node calls `snapshot` between entries: after `snapshot_entries`
+    new entries, when a new member needs a snapshot, and when the disk is almost full. It then
+    compacts the log, but keeps half of `snapshot_entries` for members that lag. If `snapshot`
+    fails, the node logs the error and tries again later.
+
+    The three callbacks run one at a time, and may be coroutine functions. Raft goes on while one
+    awaits, but not while one blocks the event loop. A call that waits for this node would deadlock
+    there, so it raises ReentryError. Calling `wait_for_leader` is allowed if a leader is known.
 
     `recover_lost_quorum` makes this node the only member of its group when it starts, after the
     quorum was lost permanently: see `RawNode.recover_lost_quorum`.
@@ -200,6 +211,8 @@ class Node:
         transport: Transport | None = None,
         apply: Apply | None = None,
         restore: Restore | None = None,
+        snapshot: Callable[[], Buffer | Awaitable[Buffer]] | None = None,
+        snapshot_entries: int = 10_000,
         tick_seconds: float = 0.1,
         recover_lost_quorum: bool = False,
     ) -> None:
@@ -207,13 +220,26 @@ class Node:
             raise ValueError("tick_seconds must be above zero")
         if config.async_storage_writes:
             raise ValueError("aio.Node does not support async_storage_writes")
+        if snapshot_entries < 1:
+            raise ValueError("snapshot_entries must be above zero")
+        if snapshot is not None and (apply is None or restore is None):
+            raise ValueError("a node with `snapshot` also needs `apply` and `restore`")
+        if snapshot is not None and not callable(snapshot):
+            raise TypeError("argument 'snapshot' must be a function that returns the state")
         check_not_generator("argument 'apply'", apply)
         check_not_generator("argument 'restore'", restore)
+        check_not_generator("argument 'snapshot'", snapshot)
+        if apply is not None:
+            # In this mode the core goes on while entries are being applied, and limits their size.
+            config = config.replace(async_storage_writes=True, votes_wait_for_sync=True)
         self._config = config
         self._log = NodeLog(config, storage)
         self._sender = Sender(config.id, transport, self._log, self.report_snapshot)
-        self._apply = apply
-        self._restore = restore
+        self._handover = Handover(config, self._log)
+        self._compactor = Compactor(config, self._log, snapshot_entries)
+        self._callbacks = Callbacks(apply, restore, snapshot)
+        owner = Owner(self._open, self._on_change, self._on_applied, self._on_restored)
+        self._applier = Applier(config, tick_seconds, self._callbacks, owner, self._compactor)
         self._tick_seconds = tick_seconds
         self._recover_lost_quorum = recover_lost_quorum
         self._raw: RawNode | None = None
@@ -224,16 +250,20 @@ class Node:
         election_ticks = config.election_timeout_ticks
         self._limit_ticks = _LIMIT_ELECTIONS * election_ticks
         self._reads = Reads(self._request_read, _RETRY_ELECTIONS * election_ticks)
-        self._subscribers: set[asyncio.Queue[Event | None]] = set()
-        self._results: dict[int, object] = {}
-        self._applied = config.applied
+        # Each subscriber gets every event, and None when the node stops.
+        self._subscribers: set[Callable[[Event | None], None]] = set()
+        # The commit index in the last Ready, and the response that `_pace` holds back.
+        self._commit = 0
+        self._held_response: Message | None = None
         self._ticks = 0
         # The node's role and term at the last check in `_check_leadership`, the method that decides
         # whether the pending proposals must fail.
         self._checked: tuple[Role, int] | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
         self._process = os.getpid()
+        # The task that handles the Readies, and the task that calls the callbacks.
         self._runner: asyncio.Task[None] | None = None
+        self._applying: asyncio.Task[None] | None = None
         self._timer: asyncio.TimerHandle | None = None
         self._failure: BaseException | None = None
         self._is_closed = False
@@ -254,15 +284,15 @@ class Node:
 
     async def _start(self) -> None:
         self._raw, snapshot = await self._log.open(
-            restores=self._restore is not None, recover_lost_quorum=self._recover_lost_quorum
+            restores=self._callbacks.restore is not None,
+            recover_lost_quorum=self._recover_lost_quorum,
         )
-        if snapshot.index > self._applied:
-            self._applied = snapshot.index
-            if self._restore is not None:
-                await self._call(self._restore, snapshot)
+        self._compactor.start(snapshot, self._raw.status().applied)
+        await self._applier.start(snapshot)
         self._schedule_tick()
-        if self._apply is not None:
-            self._runner = asyncio.create_task(self._run())
+        if self._callbacks.apply is not None:
+            self._runner = asyncio.create_task(self._stop_on_error(self._run))
+            self._applying = asyncio.create_task(self._stop_on_error(self._applier.run))
 
     async def __aexit__(
         self,
@@ -277,22 +307,16 @@ class Node:
     async def close(self) -> None:
         """Stop the node. Pending calls raise StoppedError. Closing twice is harmless.
 
-        Raises StoppedError if a storage call, `apply` or `restore` does not return within a minute.
-        In a forked child, `close` does nothing, because the node runs in the parent process.
+        Raises StoppedError if a storage call or a callback does not return within a minute. In a
+        forked child, `close` does nothing, because the node runs in the parent process.
         """
         self._is_closed = True
         if self._process != os.getpid():
             return
-        if self._timer is not None:
-            self._timer.cancel()
-        self._fail_pending_calls()
-        pending: set[asyncio.Future[Any]] = set()
-        if self._runner is not None and self._runner is not asyncio.current_task():
-            self._runner.cancel()
-            pending.add(self._runner)
-        if (storage_call := self._log.pending_call) is not None:
-            # Wait for the pending write, so that the storage can be reopened.
-            pending.add(asyncio.wrap_future(storage_call))
+        pending: set[asyncio.Future[Any]] = set(self._stop())
+        # Wait for the pending writes, so that the storage can be reopened.
+        writes = (self._log.pending_call, self._compactor.pending_call)
+        pending.update(asyncio.wrap_future(write) for write in writes if write is not None)
         if pending:
             done, pending = await asyncio.wait(pending, timeout=_CLOSE_SECONDS)
             for future in done:
@@ -300,10 +324,11 @@ class Node:
                 # fails during `close` was never acknowledged.
                 _ = future.cancelled() or future.exception()
         self._log.stop_thread()
+        self._compactor.stop_thread()
         if self._raw is not None:
             self._raw.close()
         if pending:
-            text = "a storage call, `apply` or `restore` did not return"
+            text = "a storage call, `apply`, `restore` or `snapshot` did not return"
             raise StoppedError(f"{text} within {_CLOSE_SECONDS:g} seconds")
 
     # The public API.
@@ -315,13 +340,13 @@ class Node:
 
     @property
     def storage(self) -> MemoryStorage | DurableStorage:
-        """The log that the node reads. Compact it with `Node.compact`."""
+        """The log that the node reads."""
         return self._log.read
 
     @property
     def applied(self) -> int:
         """The index of the last entry that this node applied."""
-        return self._applied
+        return self._applier.applied
 
     @property
     def leader(self) -> int | None:
@@ -335,7 +360,12 @@ class Node:
 
     def status(self) -> Status:
         """Return the state of the node."""
-        return self._open().status()
+        status = self._open().status()
+        if status.applied == self.applied:
+            return status
+        # The core learns of applied entries only in batches.
+        fields = {name: getattr(status, name) for name in Status.__match_args__}
+        return Status(**fields | {"applied": self.applied})
 
     def raw(self) -> RawNode:
         """Return the underlying RawNode, for methods that `Node` does not wrap. Call `wake` after
@@ -362,11 +392,11 @@ class Node:
         result of `apply`.
 
         Raises NotLeader if this node is not the leader, and ProposalDropped if the proposal was not
-        accepted. Raises OutcomeUnknown if leadership was lost before the entry was applied, or if
+        accepted. Raises OutcomeUnknown if leadership was lost before the entry was committed, or if
         the storage hangs; the node never retries a proposal. Cancelling the call does not withdraw
         the proposal. With `check_quorum` off, a leader waits for a majority indefinitely. Raises
         FolderError, and proposes nothing, while the disk of a DurableStorage is full except for its
-        reserved space.
+        reserved space. Such a leader transfers its leadership.
         """
         return await self._expect(self._open_to_propose().propose(data))
 
@@ -441,53 +471,96 @@ class Node:
         """Iterate over the events from now on, until the node stops."""
         queue: asyncio.Queue[Event | None] = asyncio.Queue()
         self._open_to_wait()
-        self._subscribers.add(queue)
+        self._subscribers.add(queue.put_nowait)
         try:
             while (event := await queue.get()) is not None:
                 yield event
         finally:
-            self._subscribers.discard(queue)
+            self._subscribers.discard(queue.put_nowait)
 
     def compact(self, index: int, data: Buffer, keep: int = 0) -> Snapshot:
         """Store a snapshot of the state at `index`, and drop the log up to `index - keep`.
 
-        With an application-defined `Storage`, `compact` changes only the in-memory log, and the
-        storage must compact its own copy: see `Storage.load`. With a DurableStorage, `compact`
-        blocks while it writes the snapshot. To avoid blocking on a large state, call
-        `DurableStorage.write_snapshot` in another thread.
+        Prefer the `snapshot` callback. `data` must contain exactly the entries up to `index`, and
+        while `apply` runs or is suspended, the state can be one entry ahead of `applied`. With a
+        DurableStorage, `compact` blocks while it writes the snapshot.
         """
-        snapshot = self._log.create_snapshot(index, data, self.status().conf_state)
-        if index - keep >= self.storage.first_index():
-            self.storage.compact(index - keep)
+        snapshot = self._compactor.compact(self._open(), index, data, keep)
+        if self._applier.is_in_apply and index == self.applied:
+            self._compactor.warn_of_later_state(index)
         return snapshot
 
     async def __aiter__(self) -> AsyncIterator[Ready]:
         """Iterate over the Readies. Requesting the next Ready advances the previous one."""
-        raw = self._open()
         while True:
-            ready = self._outstanding or await self._log.next_ready(raw)
-            if ready is None:
-                self._wake.clear()
-                await self._wake.wait()
-                raw = self._open()
-                continue
-            self._outstanding = ready
+            ready = self._outstanding = self._outstanding or await self._next_ready()
             yield ready
-            raw = self._open()
-            raw.advance(ready)
+            self._open().advance(ready)
             self._outstanding = None
-            self._finish(ready)
+            if ready.snapshot is not None:
+                self._applier.applied = ready.snapshot.index
+                self._on_restored(ready.snapshot)
+            if (last := ready.committed.last) is not None:
+                self._applier.applied = last.index
+                self._on_applied(ready.committed, {})
+            self._on_ready(ready)
 
     # The driver loop.
 
+    async def _next_ready(self) -> Ready:
+        while (ready := await self._log.next_ready(self._open())) is None:
+            self._wake.clear()
+            await self._wake.wait()
+        return ready
+
     async def _run(self) -> None:
+        while True:
+            ready = await self._next_ready()
+            await self._sender.send(ready.messages)
+            if ready.snapshot is not None:
+                await self._applier.skip_queued()
+            await self._log.persist(ready)
+            if ready.snapshot is not None:
+                self._applier.add_snapshot(ready.snapshot)
+            if (committed := ready.apply) is not None:
+                self._applier.add_entries(committed)
+            messages: list[Message] = []
+            for reply in append.replies if (append := ready.append) is not None else ():
+                if isinstance(reply, StorageResponse):
+                    self._open().storage_response(reply)
+                else:
+                    messages.append(reply)
+            await self._sender.send(self._pace(ready, messages))
+            self._on_ready(ready)
+
+    def _pace(self, ready: Ready, messages: list[Message]) -> list[Message]:
+        """Return the messages to send now, so that the log does not outrun a slow `apply`.
+
+        While committed entries do not fit into the applier's queue, the node acknowledges no new
+        ones. The leader then sends at most `Config.max_inflight_messages` further appends. The
+        latest response stands for all that were held back.
+        """
+        # Compare with the previous commit index: the core hands out only stored entries.
+        is_behind = self._applier.queued < self._commit
+        if (hard_state := ready.hard_state) is not None:
+            self._commit = hard_state.commit
+        if not is_behind:
+            held, self._held_response = self._held_response, None
+            return messages if held is None else [held, *messages]
+        for message in messages:
+            if message.kind is MessageKind.APPEND_RESPONSE:
+                self._held_response = message
+        return [it for it in messages if it.kind is not MessageKind.APPEND_RESPONSE]
+
+    async def _stop_on_error(self, work: Callable[[], Awaitable[None]]) -> None:
         try:
-            async for ready in self:
-                await self._handle(ready)
+            await work()
         except BaseException as error:
             is_end = isinstance(error, asyncio.CancelledError | StoppedError)
             if not (self._is_closed and is_end):
-                self._fail(error)
+                _log.error("node %d: stopping after an error", self.id, exc_info=error)
+                self._failure = self._failure or error
+                self._stop()
             task = asyncio.current_task()
             # `apply` may raise CancelledError merely because some other task that it awaited was
             # cancelled. Treat that as an ordinary failure. Re-raise CancelledError only if the
@@ -496,58 +569,54 @@ class Node:
             if is_cancelled or isinstance(error, KeyboardInterrupt | SystemExit):
                 raise
 
-    def _fail(self, error: BaseException) -> None:
-        _log.error("node %d: stopping after an error", self.id, exc_info=error)
-        self._failure = error
+    def _stop(self) -> list[asyncio.Task[None]]:
+        """Fail the pending calls, and cancel the node's other tasks. Return those tasks."""
         self._is_closed = True
         if self._timer is not None:
             self._timer.cancel()
         self._fail_pending_calls()
+        current = asyncio.current_task()
+        tasks = [it for it in (self._runner, self._applying) if it and it is not current]
+        for task in tasks:
+            if not task.cancelling():
+                task.cancel()
+        return tasks
 
-    async def _handle(self, ready: Ready) -> None:
-        await self._sender.send(ready.messages)
-        if ready.entries or ready.hard_state is not None or ready.snapshot is not None:
-            await self._log.persist(ready)
-        await self._sender.send(ready.messages_after_sync)
-        if ready.snapshot is not None:
-            if self._restore is None:
-                raise StoppedError("a snapshot was received, but the node has no restore function")
-            await self._call(self._restore, ready.snapshot)
-        for entry in ready.committed:
-            change = entry.conf_change()
-            if change is not None:
-                self._log.note_change(entry.index, self._open().status().conf_state)
-                applied = self._open().apply_conf_change(entry)
-                self._results[entry.index] = applied
-                self._emit(MembersChanged(applied.conf_state, change, entry.index))
-            elif entry.data and self._apply is not None:
-                self._results[entry.index] = await self._call(self._apply, entry)
-            # Update the applied index after each entry, because a snapshot may be taken while a
-            # later `apply` call is suspended.
-            self._applied = entry.index
+    # Methods that tell callers and subscribers what has happened.
 
-    def _finish(self, ready: Ready) -> None:
-        """Complete the callers' pending futures, now that this Ready is fully processed."""
-        if ready.snapshot is not None:
-            self._applied = ready.snapshot.index
-            self._emit(SnapshotRestored(ready.snapshot.position, ready.snapshot.conf_state))
-        self._proposals.applied(ready.committed, self._results)
-        self._results.clear()
-        if (last := ready.committed.last) is not None:
-            self._applied = last.index
-        for state in ready.read_states:
-            self._reads.confirm(state.context, state.index)
-        self._reads.applied(self._applied)
+    def _on_change(self, members: ConfState, change: ConfChange | ConfChangeV2, index: int) -> None:
+        self._emit(MembersChanged(members, change, index))
+        self._wake.set()
+
+    def _on_applied(self, entries: Entries, results: Mapping[int, object]) -> None:
+        self._proposals.applied(entries, results)
+        self._reads.applied(self.applied)
+        self._wake.set()
+
+    def _on_restored(self, snapshot: Snapshot) -> None:
+        self._compactor.note_snapshot(snapshot.index, snapshot.conf_state)
+        self._proposals.fail_if(
+            lambda _, index: index <= snapshot.index, "a snapshot replaced the proposal's entry"
+        )
+        self._reads.applied(snapshot.index)
+        self._emit(SnapshotRestored(snapshot.position, snapshot.conf_state))
+
+    def _on_ready(self, ready: Ready) -> None:
+        if states := ready.read_states:
+            for state in states:
+                self._reads.confirm(state.context, state.index)
+            self._reads.applied(self.applied)
         if ready.soft_state is not None or ready.hard_state is not None:
             self._check_leadership(ready)
 
     def _check_leadership(self, ready: Ready) -> None:
-        """After a change of role or term, fail pending proposals with OutcomeUnknown."""
+        """After a change of role or term, fail the uncommitted proposals with OutcomeUnknown."""
         status = self._open().status()
         if (status.role, status.term) != self._checked:
             self._checked = status.role, status.term
+            leads_in = status.term if status.role == Role.LEADER else None
             self._proposals.fail_if(
-                lambda term, _: status.role != Role.LEADER or term != status.term,
+                lambda term, index: term != leads_in and index > status.commit,
                 "leadership was lost before the entry was applied",
             )
         if ready.soft_state is not None:
@@ -573,8 +642,8 @@ class Node:
         raw = self._open()
         if asyncio.get_running_loop() is not self._loop:
             raise UsageError("this node runs in another event loop")
-        if asyncio.current_task() is self._runner:
-            raise ReentryError("apply and restore cannot wait for the node: that would deadlock")
+        if asyncio.current_task() is self._applying:
+            raise ReentryError("a callback cannot wait for the node: that would deadlock")
         return raw
 
     def _open_to_propose(self) -> RawNode:
@@ -596,10 +665,6 @@ class Node:
             self._open().read_index(context)
         self._wake.set()
 
-    async def _call(self, call: Callable[..., Any], argument: object) -> Any:
-        result = call(argument)
-        return await result if isawaitable(result) else result
-
     def _schedule_tick(self) -> None:
         loop = asyncio.get_running_loop()
         self._timer = loop.call_later(self._tick_seconds, self._tick)
@@ -610,8 +675,12 @@ class Node:
         self._ticks += 1
         if self._ticks % (_WARNING_ELECTIONS * self._config.election_timeout_ticks) == 0:
             self._sender.warn_again()
+        if self._ticks % self._config.election_timeout_ticks == 0:
+            self._applier.check_snapshot()
         try:
             self._raw.tick()
+            self._handover.tick(self._raw)
+            self._compactor.tick()
             self._reads.tick()
             self._expire_calls()
             is_idle = not self._raw.has_ready()
@@ -630,9 +699,9 @@ class Node:
             self._proposals.fail_all(lambda: OutcomeUnknown(text))
             self._reads.fail_all(lambda: StorageError(text))
 
-    def _emit(self, event: Event) -> None:
-        for queue in self._subscribers:
-            queue.put_nowait(event)
+    def _emit(self, event: Event | None) -> None:
+        for subscriber in self._subscribers:
+            subscriber(event)
 
     def _fail_pending_calls(self) -> None:
         def stopped() -> StoppedError:
@@ -642,8 +711,7 @@ class Node:
 
         self._proposals.fail_all(stopped)
         self._reads.fail_all(stopped)
-        for queue in self._subscribers:
-            queue.put_nowait(None)
+        self._emit(None)
         self._changed.set()
         self._wake.set()
 

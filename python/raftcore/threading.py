@@ -1,8 +1,8 @@
 """`raftcore.aio.Node` for threaded programs. Its event loop runs in a dedicated thread.
 
 Proposals, reads, membership changes and leadership transfers return a `concurrent.futures.Future`
-instead of a coroutine. `apply` and `restore` are called in the node's thread, and must not wait for
-the node.
+instead of a coroutine. `apply`, `restore` and `snapshot` are called in the node's thread, and must
+not wait for the node.
 """
 
 from __future__ import annotations
@@ -11,9 +11,10 @@ import asyncio
 import contextlib
 import os
 import threading
-from collections.abc import Callable, Coroutine, Iterable
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator
 from concurrent.futures import Future
 from functools import partial
+from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, Self, TypeVar
 
 from . import (
@@ -27,7 +28,9 @@ from . import (
     MemoryStorage,
     Message,
     ProposalDropped,
+    RawNode,
     ReentryError,
+    Snapshot,
     SnapshotStatus,
     Status,
     StoppedError,
@@ -51,13 +54,19 @@ _FORKED = "this node was started before a fork and runs in the parent process"
 _JOIN_SECONDS = 90.0
 
 
+# These calls change nothing, so they can be cancelled while they wait.
+_ONLY_WAIT = (aio.Node.read_index, aio.Node.wait_for_leader)
+
+
 class _Future(Future[_Result]):
     """The future of a call on the node. If waiting for it would deadlock, `result` raises an
     exception."""
 
-    def __init__(self, node: Node) -> None:
+    def __init__(self, node: Node, *, only_waits: bool) -> None:
         super().__init__()
         self._node = node
+        self._only_waits = only_waits
+        self._is_claimed = threading.Lock()
         self.task: asyncio.Task[None] | None = None
 
     def result(self, timeout: float | None = None) -> _Result:
@@ -71,15 +80,26 @@ class _Future(Future[_Result]):
         return super().exception(timeout)
 
     def cancel(self) -> bool:
-        is_cancelled = super().cancel()
-        if is_cancelled and self.task is not None:
+        if not super().cancel():
+            return False
+        self._claim()
+        if self.task is not None:
             self._node._call_soon(self.task.cancel)
-        return is_cancelled
+        return True
+
+    def _claim(self) -> bool:
+        """Mark the future as running and return True. If it is cancelled, wake the callers of
+        `concurrent.futures.wait` and `as_completed` instead."""
+        # `set_running_or_notify_cancel` may be called only once, and two threads can get here.
+        if self._is_claimed.acquire(blocking=False):
+            self.set_running_or_notify_cancel()
+        return self.running()
 
     async def run(self, call: Callable[[], Coroutine[Any, Any, _Result]]) -> None:
-        """Run the call in the node's loop."""
+        """Run the call in the node's loop, unless the caller has cancelled the future."""
         try:
-            self.finish(await call())
+            if self._only_waits or self._claim():
+                self.finish(await call())
         except asyncio.CancelledError:
             self.finish(error=StoppedError("the node stopped during the call"))
         except BaseException as error:
@@ -87,7 +107,7 @@ class _Future(Future[_Result]):
 
     def finish(self, result: Any = None, error: BaseException | None = None) -> None:
         """Set the future's result or exception, unless the caller has cancelled the future."""
-        if self.done() or not self.set_running_or_notify_cancel():
+        if not self._claim():
             return
         if error is None:
             self.set_result(result)
@@ -103,8 +123,8 @@ class Node:
     are pending, a new call blocks until one completes. If none completes within ten election
     timeouts, the new call's future raises ProposalDropped.
 
-    To create a new group, bootstrap the empty storage before creating this node: call `bootstrap`
-    on a RawNode, persist its first Ready, and close the RawNode.
+    If a future's `cancel` returns True, the call has no effect. So a proposal, a membership change
+    or a transfer cannot be cancelled once the node has begun it. A read can always be cancelled.
     """
 
     def __init__(
@@ -115,6 +135,8 @@ class Node:
         transport: aio.Transport | None = None,
         apply: aio.Apply,
         restore: aio.Restore | None = None,
+        snapshot: Callable[[], Buffer | Awaitable[Buffer]] | None = None,
+        snapshot_entries: int = 10_000,
         tick_seconds: float = 0.1,
         max_pending: int = 10_000,
         recover_lost_quorum: bool = False,
@@ -127,6 +149,8 @@ class Node:
             transport=transport,
             apply=apply,
             restore=restore,
+            snapshot=snapshot,
+            snapshot_entries=snapshot_entries,
             tick_seconds=tick_seconds,
             recover_lost_quorum=recover_lost_quorum,
         )
@@ -143,6 +167,8 @@ class Node:
         self._calls = threading.Condition()
         self._is_closed = False
         self._pending: set[_Future[Any]] = set()
+        self._subscribers: set[SimpleQueue[aio.Event | None]] = set()
+        self._has_last_event = False
         # The calls that are waiting for the node's thread to start them.
         self._queue: list[tuple[_Future[Any], Callable[[], Coroutine[Any, Any, Any]]]] = []
 
@@ -165,7 +191,10 @@ class Node:
         Pending calls raise StoppedError. In a forked child, `close` does nothing, because the node
         runs in the parent process.
         """
-        if self._thread is None or self._process != os.getpid():
+        if self._process != os.getpid():
+            return
+        if self._thread is None:
+            self._emit(None)
             return
         self._check_caller()
         with self._calls:
@@ -174,7 +203,7 @@ class Node:
         self._call_soon(self._set_stop)
         self._thread.join(_JOIN_SECONDS)
         if self._thread.is_alive():
-            text = "a storage call, `apply` or `restore` did not return"
+            text = "a storage call, `apply`, `restore` or `snapshot` did not return"
             raise StoppedError(f"{text} within {_JOIN_SECONDS:g} seconds")
         self._end.result()
 
@@ -189,18 +218,25 @@ class Node:
     ) -> None:
         self.close()
 
+    def raw(self) -> RawNode:
+        """Return the underlying RawNode, for methods that `Node` does not wrap, such as
+        `bootstrap`. Call `wake` after using it."""
+        return self._running().raw()
+
+    def wake(self) -> None:
+        """Make the node check for a new Ready. Call this after using `raw()` directly."""
+        self._call_soon(self._running().wake)
+
     def step(self, message: Buffer | Message) -> None:
         """Process a message from a peer. Raises the same exceptions as `RawNode.step`."""
-        node = self._running()
-        node.raw().step(message)
-        self._call_soon(node.wake)
+        self.raw().step(message)
+        self.wake()
 
     def report_snapshot(self, member: int, status: SnapshotStatus) -> None:
         """Report whether a snapshot was delivered. An `aio.SnapshotTransport` must call this when a
         transfer ends."""
-        node = self._running()
-        node.raw().report_snapshot(member, status)
-        self._call_soon(node.wake)
+        self.raw().report_snapshot(member, status)
+        self.wake()
 
     def propose(self, data: Buffer) -> Future[Any]:
         """Propose a payload on the leader. The future resolves to the result of `apply`."""
@@ -251,6 +287,52 @@ class Node:
             # `max_pending`.
             future.cancel()
 
+    def events(self) -> Iterator[aio.Event]:
+        """Return an iterator over the events from now on, until the node stops. It blocks, so use
+        it in a thread of your own. Call `events` before `start` to miss none."""
+        queue: SimpleQueue[aio.Event | None] = SimpleQueue()
+        with self._calls:
+            if self._has_last_event:
+                raise StoppedError("the node is stopped")
+            self._subscribers.add(queue)
+        return self._iterate(queue)
+
+    def _iterate(self, queue: SimpleQueue[aio.Event | None]) -> Iterator[aio.Event]:
+        try:
+            self._check_caller()
+            while (event := queue.get()) is not None:
+                yield event
+        finally:
+            with self._calls:
+                self._subscribers.discard(queue)
+
+    def compact(self, index: int, data: Buffer, keep: int = 0) -> Snapshot:
+        """Store a snapshot of the state at `index`, and drop the log up to `index - keep`.
+
+        Prefer the `snapshot` callback. `data` must contain exactly the entries up to `index`, and
+        the node goes on applying while another thread reads `applied` and the state.
+        """
+        if threading.current_thread() is self._thread:
+            return self._running().compact(index, data, keep)
+
+        async def compact(node: aio.Node) -> Snapshot:
+            snapshot = node.compact(index, data, keep)
+            if index < node.applied:
+                node._compactor.warn_of_later_state(index)
+            return snapshot
+
+        return self._submit(compact).result()
+
+    @property
+    def storage(self) -> MemoryStorage | DurableStorage:
+        """The log that the node reads."""
+        return self._running().storage
+
+    @property
+    def applied(self) -> int:
+        """The index of the last entry that this node applied."""
+        return self._running().applied
+
     @property
     def leader(self) -> int | None:
         """The current leader, or None if it is unknown."""
@@ -275,7 +357,7 @@ class Node:
         if self._process != os.getpid():
             raise ForkedError(_FORKED)
         if threading.current_thread() is self._thread:
-            raise ReentryError("apply and restore cannot wait for the node: that would deadlock")
+            raise ReentryError("a callback cannot wait for the node: that would deadlock")
 
     def _call_soon(self, call: Callable[[], object]) -> None:
         # If the node has stopped, its loop is closed and there is nothing to do.
@@ -297,7 +379,7 @@ class Node:
         node = self._running()
         if self._process != os.getpid():
             raise ForkedError(_FORKED)
-        future: _Future[_Result] = _Future(self)
+        future: _Future[_Result] = _Future(self, only_waits=call in _ONLY_WAIT)
         with self._calls:
             # Do not enforce `max_pending` in the node's own thread. That thread would wait for
             # calls that only it can complete.
@@ -348,10 +430,18 @@ class Node:
             pending = list(self._pending)
         for future in pending:
             future.finish(error=StoppedError("the node stopped during the call"))
+        self._emit(None)
+
+    def _emit(self, event: aio.Event | None) -> None:
+        with self._calls:
+            self._has_last_event |= event is None
+            for queue in list(self._subscribers):
+                queue.put(event)
 
     async def _main(self, started: Future[None]) -> None:
         self._loop, self._stop = asyncio.get_running_loop(), asyncio.Event()
-        async with self._make() as node:
-            self._node = node
+        self._node = node = self._make()
+        node._subscribers.add(self._emit)
+        async with node:
             started.set_result(None)
             await self._stop.wait()

@@ -1,4 +1,5 @@
 import asyncio
+import functools
 import threading
 import time
 
@@ -23,8 +24,11 @@ class Counter:
         self.log.append(entry.data)
         return len(self.log)
 
+    def snapshot(self):
+        return b",".join(self.log)
+
     def restore(self, snapshot):
-        self.log = snapshot.data.split(b",")
+        self.log = snapshot.data.split(b",") if snapshot.data else []
 
 
 class Cluster:
@@ -68,14 +72,14 @@ class Cluster:
 
 
 def run(test):
-    def runner():
+    @functools.wraps(test)
+    def runner(**fixtures):
         async def bounded():
             async with asyncio.timeout(60):
-                await test()
+                await test(**fixtures)
 
         asyncio.run(bounded(), debug=True)
 
-    runner.__name__ = test.__name__
     return runner
 
 
@@ -397,11 +401,12 @@ async def test_the_applied_index_matches_the_state_while_async_apply_is_suspende
     assert all(applied == last for applied, last in pairs if last >= first)
 
 
-@pytest.mark.parametrize("name", ["apply", "restore"])
+@pytest.mark.parametrize("name", ["apply", "restore", "snapshot"])
 def test_a_callback_that_is_a_generator_is_refused(name):
     def lazy(argument):
         yield
 
-    options = {"storage": raft.MemoryStorage(voters=[1]), "apply": print, name: lazy}
+    options = {"storage": raft.MemoryStorage(voters=[1]), "apply": print, "restore": print}
+    options[name] = lazy
     with pytest.raises(TypeError, match=f"'{name}' contains `yield`"):
         raft_threading.Node(raft.Config(id=1), **options).start().close()

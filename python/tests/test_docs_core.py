@@ -37,7 +37,8 @@ class TcpGroup:
     """A group whose members use the example tcp_transport.py. A restarted member is given only its
     own address."""
 
-    def __init__(self):
+    def __init__(self, *, compacts=False):
+        self.snapshot_entries = 1 if compacts else 10_000
         self.guide = execute(snippet("tcp_transport.py"))
         self.addresses = {i: self.guide["address"](text) for i, text in free_addresses(6).items()}
         self.members, self.stacks = {}, {}
@@ -52,7 +53,7 @@ class TcpGroup:
         await self.stop(*self.members)
 
     async def start(self, i, founders=None):
-        member = self.guide["Member"](i, self.addresses[i], founders)
+        member = self.guide["Member"](i, self.addresses[i], founders, self.snapshot_entries)
         self.stacks[i] = contextlib.AsyncExitStack()
         self.members[i] = await self.stacks[i].enter_async_context(member.running())
 
@@ -71,19 +72,12 @@ class TcpGroup:
                         return await call(member.node)
             await asyncio.sleep(TICK)
 
-    async def add(self, i, *, compacts):
+    async def add(self, i):
         context = self.guide["context"](i, self.addresses[i])
         await self.on_leader(lambda node: node.add_learner(i, context))
-        if compacts:
-            await self.compact()
         await self.start(i)
         await self.members[i].node.read_index()
         await self.on_leader(lambda node: node.add_voter(i))
-
-    async def compact(self):
-        for member in self.members.values():
-            await member.node.read_index()
-            member.compact()
 
     async def all_get(self, word):
         await self.on_leader(lambda node: node.propose(word.encode()))
@@ -94,17 +88,16 @@ class TcpGroup:
 def test_members_that_replaced_all_initial_members_reconnect_after_a_restart(compacts):
     @run
     async def main():
-        async with TcpGroup() as group:
+        async with TcpGroup(compacts=compacts) as group:
             await group.all_get("founded")
             for i in (4, 5):
-                await group.add(i, compacts=compacts)
+                await group.add(i)
             await group.on_leader(lambda node: node.transfer_leader(4))
             for i in (1, 2, 3):
                 await group.on_leader(lambda node, i=i: node.remove(i))
                 await group.stop(i)
             await group.all_get("replaced")
-            if compacts:
-                await group.compact()
+            assert all((it.storage.first_index() > 1) == compacts for it in group.members.values())
             await group.stop(4, 5)
             for i in (4, 5):
                 await group.start(i)
@@ -121,7 +114,7 @@ async def test_restarted_member_catches_up_from_a_leader_added_during_its_downti
     async with TcpGroup() as group:
         await group.all_get("founded")
         await group.stop(3)
-        await group.add(4, compacts=False)
+        await group.add(4)
         await group.on_leader(lambda node: node.transfer_leader(4))
         await group.start(3)
         await group.all_get("returned")
@@ -150,6 +143,19 @@ def test_membership_change_without_an_address_does_not_stop_the_group(context, c
     main()
 
 
+@run
+async def test_the_example_transport_refuses_a_frame_above_its_limit():
+    async with TcpGroup() as group:
+        await group.all_get("founded")
+        group.guide["MAX_FRAME_BYTES"] = 1000
+        with pytest.raises(ValueError, match="exceeds MAX_FRAME_BYTES"):
+            group.members[1].transport.send(2, [bytes(1001)])
+        reader, writer = await asyncio.open_connection(*group.addresses[1])
+        with contextlib.closing(writer):
+            writer.write((1001).to_bytes(4, "big"))
+            assert await reader.read() == b""
+
+
 def test_example_loop_for_many_groups_keeps_working_after_ticks():
     code = snippet("many_groups.py")
     loop = re.search(r"^    while .*?(?=^    assert)", code, re.DOTALL | re.MULTILINE).group()
@@ -158,7 +164,7 @@ def test_example_loop_for_many_groups_keeps_working_after_ticks():
 
 
 @contextlib.asynccontextmanager
-async def on_sqlite(machine, i=1, founders=(1,), network=None):
+async def on_sqlite(machine, i=1, founders=(1,), network=None, **options):
     """Run a node on the guide's example storage, sqlite_log.py."""
     log = execute(snippet("sqlite_log.py"))["SqliteLog"](f"{i}.sqlite", None)
     node = aio.Node(
@@ -168,6 +174,7 @@ async def on_sqlite(machine, i=1, founders=(1,), network=None):
         apply=machine.apply,
         restore=machine.restore,
         tick_seconds=TICK,
+        **options,
     )
     with contextlib.closing(log.db):
         async with node:
@@ -199,6 +206,19 @@ def test_compacted_sqlite_log_restarts_from_the_snapshot(keep):
         assert machine.log == [b"A", b"B", b"C", b"d", b"e"]
 
     main()
+
+
+@run
+async def test_the_snapshot_callback_keeps_the_sqlite_log_short():
+    words, machine = [b"%d" % n for n in range(30)], Counter()
+    async with on_sqlite(machine, snapshot=machine.snapshot, snapshot_entries=4) as node:
+        await node.wait_for_leader()
+        for word in words:
+            await node.propose(word)
+    assert len(stored_indexes(1)) <= 4
+    async with on_sqlite(machine := Counter()) as node:
+        await node.read_index()
+    assert machine.log == words
 
 
 @run

@@ -12,7 +12,6 @@ from .._enums import FolderErrorReason
 from .._errors import FolderError, StoppedError
 from .._raftcore import (
     Config,
-    ConfState,
     DurableStorage,
     MemoryStorage,
     Message,
@@ -23,8 +22,6 @@ from .._raftcore import (
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-
-    from typing_extensions import Buffer
 
 _log = logging.getLogger("raftcore")
 
@@ -43,11 +40,10 @@ class Storage(Protocol):
     def load(self) -> MemoryStorage:
         """Return the stored log as a MemoryStorage. Called once, before the node starts.
 
-        Your storage must compact its own log, or that log grows without limit. `Node.compact` does
-        not call your storage. It only puts a new snapshot in the returned MemoryStorage, and drops
-        old entries there. So keep a reference to that object, and look at its snapshot in
-        `persist`. If that snapshot is newer than yours, store it and delete the entries that it
-        covers.
+        Your storage must compact its own log, or that log grows without limit. The node puts its
+        own snapshots only in the returned MemoryStorage, and drops old entries there. So keep a
+        reference to that object, and look at its snapshot in `persist`. If that snapshot is newer
+        than yours, store it and delete the entries that it covers.
         """
         ...
 
@@ -74,7 +70,7 @@ class NodeLog:
     """The log of one node. It is kept in a MemoryStorage, in a DurableStorage, or in both memory
     and the application's own `Storage`.
 
-    All calls that may wait for a disk run sequentially in one worker thread.
+    Its calls that may wait for a disk run sequentially in one worker thread.
     """
 
     def __init__(self, config: Config, storage: Storage | MemoryStorage | DurableStorage) -> None:
@@ -93,10 +89,6 @@ class NodeLog:
         self._waits_for_space = False
         self._began = 0
         self._now = 0
-        # `_started_at` is the applied index at startup. `_changes` holds a pair for each later
-        # membership change: (its log index, the previous membership).
-        self._started_at = 0
-        self._changes: list[tuple[int, ConfState]] = []
 
     @property
     def read(self) -> MemoryStorage | DurableStorage:
@@ -119,12 +111,27 @@ class NodeLog:
             if restores and snapshot.index > config.applied:
                 config = config.replace(applied=snapshot.index)
             raw = RawNode(config, self.read)
-            self._started_at = config.applied
+            if config.applied == 0:
+                self._warn_of_missing_state(snapshot)
             if recover_lost_quorum:
                 raw.recover_lost_quorum()
             return raw, snapshot
 
         return await self._in_thread(make) if self._folder is not None else make()
+
+    def _warn_of_missing_state(self, snapshot: Snapshot) -> None:
+        """Warn if a state that starts empty cannot be rebuilt from the log. This is not an error,
+        because the application may have restored its state itself."""
+        dropped = self.read.first_index() - 1
+        is_state_empty = snapshot.index == dropped and not snapshot.data
+        if dropped > 0 and not is_state_empty:
+            _log.warning(
+                "node %d: the entries up to index %d are compacted, so the state may lack them: "
+                "give the node a `restore` callback and a snapshot, or pass the index of your "
+                "own state as `Config.applied`",
+                self._config.id,
+                dropped,
+            )
 
     async def next_ready(self, raw: RawNode) -> Ready | None:
         """Return the node's next Ready, after reading any entries that it needs from the disk."""
@@ -137,6 +144,8 @@ class NodeLog:
 
     async def persist(self, ready: Ready) -> None:
         """Persist a Ready. Wait and retry while disk space or file descriptors are exhausted."""
+        if not ready.entries and ready.hard_state is None and ready.snapshot is None:
+            return
         if self._own is not None:
             await self._in_thread(self._own.persist, ready)
         log, folder = self.read, self._folder
@@ -167,29 +176,6 @@ class NodeLog:
             else:
                 self._waits_for_space = False
                 return
-
-    def note_change(self, index: int, before: ConfState) -> None:
-        """Record `before`, the membership in effect before the change at `index`. It is needed if a
-        snapshot is later created at an index before that change."""
-        self._changes.append((index, before))
-
-    def create_snapshot(self, index: int, data: Buffer, present: ConfState) -> Snapshot:
-        """Store a snapshot at `index`. A snapshot must list the membership as of its own index.
-        `present` is the current membership, and is used if no change was recorded after `index`.
-        Otherwise the earlier membership comes from what `note_change` recorded."""
-        later = [change for change in self._changes if change[0] > index]
-        snapshot = self.read.create_snapshot(index, data, later[0][1] if later else present)
-        self._changes = later
-        if index < self._started_at:
-            unseen = self.read.entries(index + 1, self._started_at + 1)
-            if any(entry.conf_change() is not None for entry in unseen):
-                _log.warning(
-                    "node %d: the snapshot at index %d may contain a later membership change: "
-                    "take a new snapshot at the applied index",
-                    self._config.id,
-                    index,
-                )
-        return snapshot
 
     async def encode_snapshot(self, message: Message) -> bytes:
         """Encode a snapshot message, replacing its reference to a snapshot file with the contents

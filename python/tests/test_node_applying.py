@@ -1,0 +1,197 @@
+"""Tests that Raft goes on while the callbacks of a node wait, and that their backlog is bounded."""
+
+import asyncio
+import contextlib
+import time
+
+import pytest
+from test_aio import TICK, Counter, run
+from test_bounded import single, ticks
+from test_transport_errors import until
+
+import raftcore as raft
+from raftcore import aio
+
+# Long enough for a busy test machine.
+ELECTION_TICKS = 50
+
+
+class Gated(Counter):
+    """A state machine whose `apply` waits while `gate` is clear."""
+
+    def __init__(self):
+        super().__init__()
+        self.gate = asyncio.Event()
+        self.gate.set()
+
+    async def apply(self, entry):
+        await self.gate.wait()
+        return super().apply(entry)
+
+
+class Members:
+    """Three founders on a local network. Member 1 leads."""
+
+    def __init__(self, machine=Gated, config=None, storage=None, **options):
+        self.network, self.stack = aio.LocalNetwork(), contextlib.AsyncExitStack()
+        self.machine, self.config, self.options = machine, config or {}, options
+        self.storage = storage or (lambda i: raft.MemoryStorage())
+        self.machines, self.nodes = {}, {}
+
+    async def start(self, i):
+        machine = self.machines[i] = self.machine()
+        node = self.nodes[i] = aio.Node(
+            raft.Config(id=i, election_timeout_ticks=ELECTION_TICKS, **self.config),
+            storage=self.storage(i),
+            transport=self.network.transport(i),
+            apply=machine.apply,
+            snapshot=machine.snapshot,
+            restore=machine.restore,
+            tick_seconds=TICK,
+            **self.options,
+        )
+        self.network.join(await self.stack.enter_async_context(node))
+        return node
+
+    async def __aenter__(self):
+        self.network.isolate(1, 2, 3)
+        for i in (1, 2, 3):
+            (await self.start(i)).raw().bootstrap(raft.Peer(n) for n in (1, 2, 3))
+        self.network.isolate()
+        self.leader = self.nodes[1]
+        await until(lambda: self.leader.applied >= 3)
+        self.leader.raw().campaign()
+        await self.leader.read_index()
+        await self.nodes[self.leader.leader].transfer_leader(1)
+        await self.leader.read_index()
+        return self
+
+    async def __aexit__(self, *error):
+        await self.stack.__aexit__(*error)
+
+    def terms(self):
+        return {node.status().term for node in self.nodes.values()}
+
+
+@run
+async def test_the_leader_stays_and_entries_commit_while_apply_waits_on_every_member():
+    async with Members() as group:
+        leader, term = group.leader, group.leader.status().term
+        for machine in group.machines.values():
+            machine.gate.clear()
+        first = asyncio.ensure_future(leader.propose(b"first"))
+        await ticks(leader, 3 * ELECTION_TICKS)
+        second = asyncio.ensure_future(leader.propose(b"second"))
+        await until(lambda: leader.status().commit == leader.applied + 2)
+        assert group.terms() == {term}
+        for machine in group.machines.values():
+            machine.gate.set()
+        assert [await first, await second] == [1, 2]
+
+
+@run
+async def test_the_leader_stays_during_many_calls_of_a_blocking_apply():
+    class Blocking(Counter):
+        def apply(self, entry):
+            time.sleep(TICK / 2)
+            return super().apply(entry)
+
+    async with Members(Blocking) as group:
+        term, before = group.leader.status().term, group.leader._ticks
+        await group.leader.propose_many([b"x"] * 100)
+        assert group.leader._ticks - before > 20
+        assert group.terms() == {term}
+
+
+@run
+async def test_one_call_that_blocks_for_an_election_timeout_is_reported_once(caplog):
+    async with single(lambda entry: time.sleep(12 * TICK)) as node:
+        await node.wait_for_leader()
+        await node.propose_many([b"x", b"y"])
+    assert caplog.text.count("`apply` blocked the node") == 1
+
+
+@run
+async def test_a_member_whose_apply_waits_stops_taking_entries_and_delays_nobody():
+    config = {"max_committed_bytes_per_ready": 1000, "max_inflight_messages": 4}
+    async with Members(config=config) as group:
+        slow = group.nodes[3]
+        group.machines[3].gate.clear()
+        for _ in range(60):
+            await group.leader.propose(bytes(100))
+        assert slow.status().last_index - slow.applied < 30
+        group.machines[3].gate.set()
+        await slow.read_index()
+        assert len(group.machines[3].log) == 60
+
+
+@run
+async def test_a_committed_proposal_gets_its_result_after_the_leadership_has_moved():
+    async with Members() as group:
+        leader = group.leader
+        group.machines[1].gate.clear()
+        proposal = asyncio.ensure_future(leader.propose(b"x"))
+        await until(lambda: leader.status().commit > leader.applied)
+        await leader.transfer_leader(2)
+        await group.nodes[2].propose(b"y")
+        group.machines[1].gate.set()
+        assert await proposal == 1
+
+
+@run
+async def test_a_snapshot_from_the_leader_replaces_the_entries_that_wait_to_be_applied():
+    async with Members(snapshot_entries=4) as group:
+        old, machine = group.leader, group.machines[1]
+        machine.gate.clear()
+        words = [b"%d" % n for n in range(20)]
+        proposals = [asyncio.ensure_future(old.propose(word)) for word in words[:3]]
+        await until(lambda: old.status().commit == old.applied + 3)
+        await old.transfer_leader(2)
+        group.network.isolate(1)
+        await group.nodes[2].propose_many(words[3:])
+        await until(lambda: group.nodes[2].storage.first_index() > old.status().last_index + 1)
+        group.network.isolate()
+        await until(lambda: old.status().commit == group.nodes[2].applied)
+        await ticks(old, 3)
+        # The log is replaced only after the running call, which may still use it.
+        assert (old.storage.snapshot().index <= old.applied, machine.log) == (True, [])
+        machine.gate.set()
+        results = await asyncio.gather(*proposals, return_exceptions=True)
+        assert [type(it) for it in results] == [int, raft.OutcomeUnknown, raft.OutcomeUnknown]
+        await old.read_index()
+        assert machine.log == words
+
+
+@run
+async def test_the_status_has_the_applied_index_of_the_state_within_a_batch():
+    async with single(lambda entry: (entry.index - 1, node.status().applied)) as node:
+        await node.wait_for_leader()
+        assert all(before == shown for before, shown in await node.propose_many([b"x"] * 3))
+
+
+@run
+async def test_a_failed_write_ends_a_waiting_apply():
+    class Failing:
+        def load(self):
+            return raft.MemoryStorage(voters=[1])
+
+        def persist(self, ready):
+            if b"fails" in ready.entries.payloads():
+                raise OSError("the disk is gone")
+
+    began, ended = asyncio.Event(), asyncio.Event()
+
+    async def apply(entry):
+        began.set()
+        try:
+            await asyncio.Future()
+        finally:
+            ended.set()
+
+    with pytest.raises(raft.StoppedError, match="the disk is gone"):
+        async with single(apply, Failing()) as node:
+            await node.wait_for_leader()
+            waiting = asyncio.ensure_future(node.propose(b"waits"))
+            await began.wait()
+            await asyncio.gather(waiting, node.propose(b"fails"), return_exceptions=True)
+            await ended.wait()
