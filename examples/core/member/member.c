@@ -8,7 +8,6 @@
 #include <raftcore.h>
 
 #include <arpa/inet.h>
-#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -27,10 +26,15 @@
 #define SNAPSHOT_EVERY 100 /* entries between snapshots; use many thousands in production */
 #define MAX_ID 255
 #define MAX_WORD_BYTES 64
-/* Size limit for the word list and for an append message, so that every message fits in a
- * datagram. */
+/* Size limit for the word list and for the entries of a message. It decides which words are
+ * refused, so it must stay the same on all members for the life of the group. */
 #define MAX_PAYLOAD_BYTES 4096
-#define DATAGRAM_BYTES 8192
+#define DATAGRAM_BYTES 65507 /* the most that UDP carries; a record of the file can hold as much */
+/* An id travels in one byte. Half a datagram is kept for headers, ports and the membership. */
+#if MAX_ID != 255 || MAX_WORD_BYTES > MAX_PAYLOAD_BYTES || \
+    2 * MAX_PAYLOAD_BYTES > DATAGRAM_BYTES || DATAGRAM_BYTES > 65507
+#error "the limits do not fit the datagrams and the file"
+#endif
 #define USAGE "error: try put WORD, list, learner ID=PORT, voter ID, remove ID, lead ID or status"
 
 static raftcore_node *node;
@@ -52,6 +56,12 @@ static void require(bool ok, const char *what) {
     exit(1);
 }
 /* ANCHOR_END: check */
+
+static void check_length(const char *what, size_t len, size_t limit) {
+    if (len <= limit) return;
+    fprintf(stderr, "%s is too long: %zu bytes, and the limit is %zu\n", what, len, limit);
+    exit(1);
+}
 
 /* All ports are in network byte order. */
 struct peer { uint64_t id; uint16_t port; };
@@ -79,6 +89,7 @@ static struct sockaddr_in address(uint16_t port) {
 static char path[32], new_path[32];
 
 static void write_record(FILE *file, uint8_t kind, raftcore_buffer *data) {
+    check_length("a record", data->len, UINT16_MAX);
     uint8_t head[] = {kind, (uint8_t)(data->len >> 8), (uint8_t)data->len};
     require(fwrite(head, 1, 3, file) == 3, new_path);
     require(data->len == 0 || fwrite(data->data, data->len, 1, file) == 1, new_path);
@@ -177,7 +188,7 @@ static uint64_t read_at; /* the read index for the latest command; 0 until known
 static void restore(void) {
     raftcore_snapshot *snapshot;
     check(raftcore_storage_snapshot(storage, &snapshot, &error));
-    assert(snapshot->data.len < sizeof state.ports + sizeof state.words);
+    check_length("the snapshot", snapshot->data.len, sizeof state.ports + MAX_PAYLOAD_BYTES);
     memset(&state, 0, sizeof state);
     if (snapshot->data.len > 0) memcpy(&state, snapshot->data.data, snapshot->data.len);
     raftcore_conf_state_destroy(members);
@@ -201,8 +212,11 @@ static void compact(void) {
 }
 
 static bool send_datagram(uint16_t port, const void *data, size_t len) {
+    if (port == 0) return false;
     struct sockaddr_in to = address(port);
-    return port != 0 && sendto(udp, data, len, 0, (struct sockaddr *)&to, sizeof to) >= 0;
+    bool is_sent = sendto(udp, data, len, 0, (struct sockaddr *)&to, sizeof to) >= 0;
+    if (!is_sent) perror("dropped a datagram");
+    return is_sent;
 }
 
 static void answer(const char *format, ...) {
@@ -211,6 +225,7 @@ static void answer(const char *format, ...) {
     va_start(arguments, format);
     int len = vsnprintf(line, sizeof line, format, arguments);
     va_end(arguments);
+    check_length("an answer", (size_t)len, sizeof line - 1);
     line[len] = '\n';
     send_datagram(client, line, (size_t)len + 1);
 }
@@ -221,28 +236,29 @@ static uint64_t leader(void) {
     return status.leader;
 }
 
-static const char *format_ids(raftcore_ids ids, char *text) {
-    for (size_t i = 0; i < ids.count && i < MAX_ID; i++)
-        sprintf(text + strlen(text), i == 0 ? "%d" : " %d", (uint8_t)ids.items[i]);
-    return text;
+static void format_ids(raftcore_ids ids, char *text, size_t size) {
+    for (size_t i = 0, len = 0; i < ids.count; i++) {
+        len += snprintf(text + len, size - len, "%s%" PRIu64, i == 0 ? "" : " ", ids.items[i]);
+        check_length("a list of ids", len, size - 1);
+    }
 }
 
 static void answer_status(void) {
-    char voters[4 * MAX_ID] = "", learners[4 * MAX_ID] = "";
+    char voters[DATAGRAM_BYTES] = "", learners[DATAGRAM_BYTES] = "";
+    format_ids(members->voters, voters, sizeof voters);
+    format_ids(members->learners, learners, sizeof learners);
     answer("ok leader %" PRIu64 " applied %" PRIu64 " snapshot %" PRIu64
-           " voters [%s] learners [%s]", leader(), applied, snapshot_index,
-           format_ids(members->voters, voters), format_ids(members->learners, learners));
+           " voters [%s] learners [%s]", leader(), applied, snapshot_index, voters, learners);
 }
 
 /* ANCHOR: send */
 static void send_messages(const raftcore_messages *messages) {
     for (const raftcore_message *m = NULL; (m = raftcore_message_next(messages, m));) {
         uint8_t data[DATAGRAM_BYTES] = {0, (uint8_t)me.id};
-        bool is_sent = m->to <= MAX_ID && 2 + m->encoded.len <= sizeof data;
-        if (is_sent) {
-            memcpy(data + 2, m->encoded.data, m->encoded.len);
-            is_sent = send_datagram(state.ports[m->to], data, 2 + m->encoded.len);
-        }
+        size_t len = 2 + m->encoded.len;
+        check_length("a message", len, sizeof data);
+        memcpy(data + 2, m->encoded.data, m->encoded.len);
+        bool is_sent = m->to <= MAX_ID && send_datagram(state.ports[m->to], data, len);
         if (!is_sent) check(raftcore_node_report_unreachable(node, m->to, &error));
         if (m->kind != RAFTCORE_MESSAGE_SNAPSHOT) continue;
         int status = is_sent ? RAFTCORE_SNAPSHOT_FINISHED : RAFTCORE_SNAPSHOT_FAILED;
@@ -255,11 +271,12 @@ static void send_messages(const raftcore_messages *messages) {
 static void apply(const raftcore_entry *entry) {
     raftcore_slice data = entry->data;
     applied = entry->index;
-    if (entry->kind == RAFTCORE_ENTRY_CONF_CHANGE) {
+    if (entry->kind != RAFTCORE_ENTRY_NORMAL) { /* a change of either form, even an empty one */
         raftcore_conf_change *change;
         raftcore_conf_state_destroy(members);
         check(raftcore_node_apply_conf_change_entry(node, entry, &members, &error));
         members_changed = true;
+        if (entry->kind == RAFTCORE_ENTRY_CONF_CHANGE_V2) return; /* It has no port or request. */
         check(raftcore_conf_change_decode(entry->kind, data.data, data.len, &change, &error));
         if (change->context.len == 2 && change->steps[0].node <= MAX_ID)
             memcpy(&state.ports[change->steps[0].node], change->context.data, 2);
@@ -267,10 +284,11 @@ static void apply(const raftcore_entry *entry) {
         raftcore_conf_change_destroy(change);
     } else if (data.len > 0) { /* A new leader's first entry is empty. */
         /* The entry has the form "REQUEST WORD". */
-        char text[32 + MAX_WORD_BYTES], *word;
+        char text[32 + MAX_PAYLOAD_BYTES], *word;
         snprintf(text, sizeof text, "%.*s", (int)data.len, (const char *)data.data);
         bool is_mine = strtoull(text, &word, 10) == request;
-        bool fits = strlen(state.words) + strlen(word) <= MAX_PAYLOAD_BYTES;
+        bool is_whole = data.len < sizeof text;
+        bool fits = is_whole && strlen(state.words) + strlen(word) <= MAX_PAYLOAD_BYTES;
         if (fits) strcat(state.words, word);
         if (is_mine) answer(fits ? "ok" : "error: the list is full");
     }
@@ -333,7 +351,7 @@ static bool is_word(const char *text) {
 }
 
 static void on_command(const char *command, uint16_t port) {
-    char verb[DATAGRAM_BYTES] = "", argument[DATAGRAM_BYTES] = "", extra;
+    char verb[DATAGRAM_BYTES + 1] = "", argument[DATAGRAM_BYTES + 1] = "", extra;
     int count = sscanf(command, "%s %s %c", verb, argument, &extra);
     if (count > 2) verb[0] = '\0';
     uint64_t id = parse_number(argument, '\0', MAX_ID);
@@ -351,6 +369,7 @@ static void on_command(const char *command, uint16_t port) {
     } else if (strcmp(verb, "put") == 0 && is_word(argument)) {
         char data[32 + MAX_WORD_BYTES];
         int len = snprintf(data, sizeof data, "%" PRIu64 " %s", request, argument);
+        check_length("an entry", (size_t)len, sizeof data - 1);
         status = raftcore_node_propose(node, data, (size_t)len, NULL, &error);
     } else if (strcmp(verb, "learner") == 0 && parse_peer(argument, &peer)) {
         status = propose_change(RAFTCORE_CONF_CHANGE_ADD_LEARNER, peer.id, &peer.port);
@@ -381,7 +400,7 @@ static void on_message(uint8_t sender, const char *message, size_t len, uint16_t
 }
 
 static void receive(void) {
-    char data[DATAGRAM_BYTES] = "";
+    char data[DATAGRAM_BYTES + 1] = "";
     struct sockaddr_in from;
     socklen_t size = sizeof from;
     ssize_t len = recvfrom(udp, data, sizeof data - 1, 0, (struct sockaddr *)&from, &size);

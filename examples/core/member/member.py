@@ -23,9 +23,13 @@ TICK_SECONDS = 0.05
 SNAPSHOT_EVERY = 100  # entries between snapshots; use many thousands in production
 MAX_ID = 255
 MAX_WORD_BYTES = 64
-# Size limit for the word list and for an append message, so that every message fits in a datagram.
+# Size limit for the word list and for the entries of a message. It decides which words are refused,
+# so it must stay the same on all members for the life of the group.
 MAX_PAYLOAD_BYTES = 4096
-DATAGRAM_BYTES = 8192
+DATAGRAM_BYTES = 65507  # the most that UDP carries; a record of the file can hold as much
+# An id travels in one byte. Half a datagram is kept for headers, ports and the membership.
+if MAX_ID != 255 or not MAX_WORD_BYTES <= MAX_PAYLOAD_BYTES <= DATAGRAM_BYTES / 2 <= 65507 / 2:
+    sys.exit("the limits do not fit the datagrams and the file")
 # A snapshot holds the port of each member id, followed by the word list.
 PORTS = struct.Struct(f"!{MAX_ID + 1}H")
 USAGE = "error: try put WORD, list, learner ID=PORT, voter ID, remove ID, lead ID or status"
@@ -116,7 +120,7 @@ class Member:
     # ANCHOR: snapshot
     def restore(self, snapshot: Snapshot) -> None:
         data = snapshot.data or bytes(PORTS.size)
-        self.ports, self.words = list(PORTS.unpack_from(data)), data[PORTS.size :].decode()
+        self.ports, self.words = list(PORTS.unpack_from(data)), data[PORTS.size :]
         self.members, self.members_changed = snapshot.conf_state, False
         self.applied = self.snapshot_index = snapshot.index
 
@@ -125,7 +129,7 @@ class Member:
         # that does not list it as a member.
         is_outdated = self.members_changed and self.snapshot_index > 0
         if is_outdated or self.applied >= self.snapshot_index + SNAPSHOT_EVERY:
-            data = PORTS.pack(*self.ports) + self.words.encode()
+            data = PORTS.pack(*self.ports) + self.words
             self.storage.create_snapshot(self.applied, data, self.members)
             self.storage.compact(self.applied)
             self.snapshot_index, self.members_changed = self.applied, False
@@ -134,7 +138,8 @@ class Member:
     def send_datagram(self, port: int, data: bytes) -> bool:
         try:
             return port != 0 and self.socket.sendto(data, ("127.0.0.1", port)) > 0
-        except OSError:
+        except OSError as error:
+            print(f"dropped a datagram: {error}", file=sys.stderr)
             return False
 
     def answer(self, line: str) -> None:
@@ -151,7 +156,7 @@ class Member:
     def send(self, messages: Iterable[raftcore.Message]) -> None:
         for message in messages:
             data = bytes([0, self.node.id]) + message.encode()
-            is_sent = self.send_datagram(self.ports[message.to], data)
+            is_sent = message.to <= MAX_ID and self.send_datagram(self.ports[message.to], data)
             if not is_sent:
                 self.node.report_unreachable(message.to)
             if message.kind == raftcore.MessageKind.SNAPSHOT:
@@ -163,19 +168,21 @@ class Member:
     def apply(self, entry: Entry) -> None:
         self.applied = entry.index
         change = entry.conf_change()
-        if isinstance(change, raftcore.ConfChange):
+        if change is not None:  # a change of either form, even an empty one
             self.members = self.node.apply_conf_change(entry).conf_state
             self.members_changed = True
-            if change.context:
+            if isinstance(change, raftcore.ConfChangeV2):  # It has no port or request.
+                return
+            if len(change.context) == 2 and change.node <= MAX_ID:
                 self.ports[change.node] = int.from_bytes(change.context)
             if change.id == self.request:
                 self.answer_status()
         elif entry.data:  # A new leader's first entry is empty.
-            request, word = entry.data.decode().split()
+            request, _, word = entry.data.partition(b" ")
             fits = len(self.words) + 1 + len(word) <= MAX_PAYLOAD_BYTES
             if fits:
-                self.words += f" {word}"
-            if int(request) == self.request:
+                self.words += b" " + word
+            if request == b"%d" % self.request:
                 self.answer("ok" if fits else "error: the list is full")
         # ANCHOR_END: apply
 
@@ -199,7 +206,7 @@ class Member:
             if read.context == b"%d" % self.request:
                 self.read_at = read.index
         if self.read_at is not None and self.read_at <= self.applied:
-            self.answer(f"ok{self.words}")
+            self.answer(f"ok{self.words.decode()}")
             self.read_at = None
         # 6. Advance.
         self.node.advance(ready)

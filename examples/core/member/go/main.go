@@ -29,10 +29,18 @@ import (
 const (
 	tick          = 50 * time.Millisecond
 	snapshotEvery = 100 // entries between snapshots; use many thousands in production
-	// Size limit for the word list and for an append message, so that every message fits in a
-	// datagram.
+	maxID         = 255
+	// Size limit for the word list and for the entries of a message. It decides which words are
+	// refused, so it must stay the same on all members for the life of the group.
 	maxPayloadBytes = 4096
-	datagramBytes   = 8192
+	datagramBytes   = 65507 // the most that UDP carries; a record of the file can hold as much
+)
+
+// These constants overflow, and fail to compile, if the limits do not fit datagrams and file.
+const (
+	_ byte = maxID                             // An id travels in one byte.
+	_ uint = datagramBytes/2 - maxPayloadBytes // The rest is for headers, ports and members.
+	_ uint = 65507 - datagramBytes
 )
 
 const usage = "error: try put WORD, list, learner ID=PORT, voter ID, remove ID, lead ID or status"
@@ -51,15 +59,15 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func parseNumber(text string, bits int) (uint64, bool) {
-	number, err := strconv.ParseUint(text, 10, bits)
-	return number, err == nil && number > 0
+func parseNumber(text string, limit uint64) (uint64, bool) {
+	number, err := strconv.ParseUint(text, 10, 64)
+	return number, err == nil && number > 0 && number <= limit
 }
 
 func parsePeer(text string) (raft.Peer, bool) {
 	left, right, _ := strings.Cut(text, "=")
-	id, isID := parseNumber(left, 8)
-	port, isPort := parseNumber(right, 16)
+	id, isID := parseNumber(left, maxID)
+	port, isPort := parseNumber(right, math.MaxUint16)
 	context := binary.BigEndian.AppendUint16(nil, uint16(port))
 	return raft.Peer{ID: id, Context: context}, isID && isPort
 }
@@ -72,6 +80,9 @@ func address(port uint16) *net.UDPAddr {
 
 func writeRecord(file *os.File, kind byte, record proto.Message) {
 	data := must(proto.Marshal(record))
+	if len(data) > math.MaxUint16 {
+		log.Fatalf("a record is too long: %d bytes, and the limit is %d", len(data), math.MaxUint16)
+	}
 	head := binary.BigEndian.AppendUint16([]byte{kind}, uint16(len(data)))
 	must(file.Write(append(head, data...)))
 }
@@ -138,10 +149,10 @@ type member struct {
 	path    string
 	socket  *net.UDPConn
 
-	ports          [256]uint16   // each member's port, by id; a snapshot starts with these
-	words          string        // the replicated list; each word is preceded by a space
-	members        *pb.ConfState // the membership as of the applied index
-	membersChanged bool          // whether the membership changed since the last snapshot
+	ports          [maxID + 1]uint16 // each member's port, by id; a snapshot starts with these
+	words          string            // the replicated list; each word is preceded by a space
+	members        *pb.ConfState     // the membership as of the applied index
+	membersChanged bool              // whether the membership changed since the last snapshot
 	applied        uint64
 	snapshotIndex  uint64
 
@@ -207,6 +218,9 @@ func (m *member) sendDatagram(port uint16, data []byte) bool {
 		return false
 	}
 	_, err := m.socket.WriteToUDP(data, address(port))
+	if err != nil {
+		log.Print("dropped a datagram: ", err)
+	}
 	return err == nil
 }
 
@@ -222,7 +236,7 @@ func (m *member) send(messages []*pb.Message) {
 	for _, message := range messages {
 		data := append([]byte{0, byte(m.id)}, must(proto.Marshal(message))...)
 		status := raft.SnapshotFinish
-		if !m.sendDatagram(m.ports[message.GetTo()], data) {
+		if message.GetTo() > maxID || !m.sendDatagram(m.ports[message.GetTo()], data) {
 			m.node.ReportUnreachable(message.GetTo())
 			status = raft.SnapshotFailure
 		}
@@ -234,17 +248,22 @@ func (m *member) send(messages []*pb.Message) {
 
 func (m *member) apply(entry *pb.Entry) {
 	m.applied = entry.GetIndex()
-	if entry.GetType() == pb.EntryConfChange {
+	switch {
+	case entry.GetType() == pb.EntryConfChange:
 		change := &pb.ConfChange{}
 		check(proto.Unmarshal(entry.GetData(), change))
 		m.members, m.membersChanged = m.node.ApplyConfChange(change), true
-		if len(change.GetContext()) == 2 {
+		if len(change.GetContext()) == 2 && change.GetNodeId() <= maxID {
 			m.ports[change.GetNodeId()] = binary.BigEndian.Uint16(change.GetContext())
 		}
 		if change.GetId() == m.request {
 			m.answerStatus()
 		}
-	} else if len(entry.GetData()) > 0 { // A new leader's first entry is empty.
+	case entry.GetType() == pb.EntryConfChangeV2: // An empty one leaves a joint configuration.
+		change := &pb.ConfChangeV2{}
+		check(proto.Unmarshal(entry.GetData(), change))
+		m.members, m.membersChanged = m.node.ApplyConfChange(change), true
+	case len(entry.GetData()) > 0: // A new leader's first entry is empty.
 		request, word, _ := strings.Cut(string(entry.GetData()), " ")
 		result := "error: the list is full"
 		if len(m.words)+1+len(word) <= maxPayloadBytes {
@@ -311,7 +330,7 @@ func (m *member) onCommand(command string, port uint16) {
 	m.request, m.client, m.readAt = m.request+1, port, 0
 	command = strings.Join(strings.Fields(command), " ")
 	verb, argument, _ := strings.Cut(command, " ")
-	id, isID := parseNumber(argument, 8)
+	id, isID := parseNumber(argument, maxID)
 	peer, isPeer := parsePeer(argument)
 	var err error
 	switch leader := m.node.BasicStatus().Lead; {
