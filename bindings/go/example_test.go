@@ -29,18 +29,15 @@ func (s *server) run(ctx context.Context) {
 		case <-s.ticker.C:
 			s.node.Tick()
 		case rd := <-s.node.Ready():
+			if !raft.IsEmptySnap(rd.Snapshot) {
+				log.Fatal("this server never compacts its log, and cannot restore a snapshot")
+			}
 			if err := s.storage.Persist(rd); err != nil {
 				log.Fatal(err) // The Ready is not durable, so none of its messages may be sent.
 			}
 			s.send(rd.Messages)
 			for _, entry := range rd.CommittedEntries {
 				s.process(entry)
-				if entry.GetType() == raftpb.EntryConfChange {
-					var cc raftpb.ConfChange
-					if proto.Unmarshal(entry.GetData(), &cc) == nil {
-						s.node.ApplyConfChange(&cc)
-					}
-				}
 			}
 			s.node.Advance()
 		case <-ctx.Done():
@@ -52,9 +49,21 @@ func (s *server) run(ctx context.Context) {
 func (s *server) send([]*raftpb.Message) {}
 
 func (s *server) process(entry *raftpb.Entry) {
-	if entry.GetType() == raftpb.EntryNormal && len(entry.GetData()) > 0 {
-		s.applied <- string(entry.GetData())
+	switch data := entry.GetData(); {
+	case entry.GetType() == raftpb.EntryConfChange:
+		s.node.ApplyConfChange(decode(data, &raftpb.ConfChange{}))
+	case entry.GetType() == raftpb.EntryConfChangeV2: // An empty one leaves a joint configuration.
+		s.node.ApplyConfChange(decode(data, &raftpb.ConfChangeV2{}))
+	case len(data) > 0:
+		s.applied <- string(data)
 	}
+}
+
+func decode[M proto.Message](data []byte, message M) M {
+	if err := proto.Unmarshal(data, message); err != nil {
+		log.Fatal(err)
+	}
+	return message
 }
 
 func Example() {

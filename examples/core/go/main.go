@@ -38,23 +38,37 @@ func main() {
 		case <-ticks:
 			node.Tick()
 		case rd := <-node.Ready():
+			if !raft.IsEmptySnap(rd.Snapshot) {
+				log.Fatal("this program never compacts its log, and cannot restore a snapshot")
+			}
 			if err := storage.Persist(rd); err != nil {
 				log.Fatal(err) // Messages must not be sent after a failed write.
 			}
 			send(rd.Messages)
 			for _, entry := range rd.CommittedEntries {
-				if entry.GetType() == raftpb.EntryConfChange {
-					var change raftpb.ConfChange
-					if proto.Unmarshal(entry.GetData(), &change) == nil {
-						node.ApplyConfChange(&change)
-					}
-				} else if len(entry.GetData()) > 0 {
-					fmt.Printf("%s\n", entry.GetData())
-				}
+				apply(node, entry)
 			}
 			node.Advance()
 		}
 	}
+}
+
+func apply(node raft.Node, entry *raftpb.Entry) {
+	switch data := entry.GetData(); {
+	case entry.GetType() == raftpb.EntryConfChange:
+		node.ApplyConfChange(decode(data, &raftpb.ConfChange{}))
+	case entry.GetType() == raftpb.EntryConfChangeV2: // An empty one leaves a joint configuration.
+		node.ApplyConfChange(decode(data, &raftpb.ConfChangeV2{}))
+	case len(data) > 0: // A new leader's first entry is empty.
+		fmt.Printf("%s\n", data)
+	}
+}
+
+func decode[M proto.Message](data []byte, message M) M {
+	if err := proto.Unmarshal(data, message); err != nil {
+		log.Fatal(err)
+	}
+	return message
 }
 
 // send would deliver messages to the other members, which pass them to node.Step. This group has no
