@@ -1,6 +1,7 @@
 /* Runs the user guide's code excerpts on a single-member group. The ANCHOR comments delimit the
  * excerpts. */
 #include <raftcore.h>
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,6 +22,7 @@ static void work(void) {
     for (const raftcore_ready *ready;;) {
         if (raftcore_node_ready(node, &ready, &error) != RAFTCORE_OK) fail(&error);
         if (ready == NULL) return;
+        assert(ready->snapshot == NULL); /* Only a leader that compacts its log sends one. */
         if (raftcore_node_persist(node, ready, &error) != RAFTCORE_OK) fail(&error);
         for (const raftcore_entry *e = NULL; (e = raftcore_entry_next(&ready->committed, e));) {
             if (e->kind != RAFTCORE_ENTRY_NORMAL &&

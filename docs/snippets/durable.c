@@ -1,6 +1,7 @@
 /* A single-member group on the library's durable log. The node is started twice, to show that the
  * restart loses nothing. */
 #include <raftcore.h>
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -38,6 +39,7 @@ static int work(raftcore_node *node) {
     for (const raftcore_ready *ready;;) {
         check(raftcore_node_ready(node, &ready, &error));
         if (ready == NULL) return count;
+        assert(ready->snapshot == NULL); /* Only a leader that compacts its log sends one. */
         check(raftcore_node_persist(node, ready, &error));
         for (const raftcore_entry *e = NULL; (e = raftcore_entry_next(&ready->committed, e));)
             if (e->kind != RAFTCORE_ENTRY_NORMAL)

@@ -11,6 +11,7 @@ with raftcore.StorageFolder("groups") as folder:
         nodes.append((node, storage))
     while readies := [(node, storage, ready) for node, storage in nodes if (ready := node.ready())]:
         for _, storage, ready in readies:
+            assert ready.snapshot is None  # Only a leader that compacts its log sends one.
             storage.write(ready)
         folder.sync()
         for node, _, ready in readies:

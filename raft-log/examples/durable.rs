@@ -64,6 +64,7 @@ impl Member {
     // ANCHOR: turn
     fn run(&mut self) -> Result<()> {
         while let Some(ready) = self.node.ready()? {
+            assert!(ready.snapshot.is_none(), "only a leader that compacts its log sends one");
             // A group with several members would send `ready.messages` at this point. These
             // messages need not wait for the disk write.
             self.node.storage().persist(&ready)?;
