@@ -13,7 +13,7 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 
 use bytes::Bytes;
 use raftcore::{
-    ConfState, Config, Entry, Error, MemoryStorage, Message, Node, NodeId, Peer, ReadState, Ready,
+    ConfState, Config, Error, MemoryStorage, Message, Node, NodeId, Peer, ReadState, Ready,
     RoleKind, wire,
 };
 
@@ -131,18 +131,18 @@ impl Member {
             if entry.is_conf_change() {
                 self.conf_state = self.node.apply_conf_change_entry(entry)?.conf_state;
             } else {
-                self.apply_write(entry);
+                self.write(&entry.data);
             }
             self.applied = entry.index;
         }
         Ok(())
     }
 
-    /// Applies an entry of the form `key=value`. The empty entry that a new leader appends changes
-    /// nothing.
-    fn apply_write(&mut self, entry: &Entry) {
-        let text = String::from_utf8_lossy(&entry.data);
-        if let Some((key, value)) = text.split_once('=') {
+    /// Applies the lines `key=value` of an entry or a snapshot. The empty entry that a new leader
+    /// appends changes nothing.
+    fn write(&mut self, data: &[u8]) {
+        let text = String::from_utf8_lossy(data);
+        for (key, value) in text.split('\n').filter_map(|line| line.split_once('=')) {
             self.store.insert(key.to_owned(), value.to_owned());
         }
     }
@@ -198,9 +198,8 @@ impl Member {
 
     /// Replaces the application's whole state with the contents of `snapshot`.
     fn restore(&mut self, snapshot: &raftcore::Snapshot) {
-        let text = String::from_utf8_lossy(&snapshot.data);
-        let pairs = text.lines().filter_map(|line| line.split_once('='));
-        self.store = pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
+        self.store.clear();
+        self.write(&snapshot.data);
         self.conf_state = snapshot.conf_state.clone();
         self.applied = snapshot.index();
     }

@@ -23,3 +23,17 @@ fn restarted_member_does_not_reuse_read_contexts() {
     cluster.tick().unwrap();
     assert_ne!(cluster.member(id(1)).ask().unwrap(), before);
 }
+
+/// The example separates the pairs of a snapshot with line feeds, which a write may contain too.
+#[test]
+fn write_with_line_ends_is_the_same_after_a_snapshot() {
+    let mut cluster = Cluster::found(&[1]).unwrap();
+    let leader = cluster.elect().unwrap();
+    cluster.member(leader).node.propose("colour=green\r\nshape=round").unwrap();
+    cluster.run().unwrap();
+    let before = cluster.member(leader).store.clone();
+    cluster.member(leader).compact().unwrap();
+    cluster.stop(leader);
+    cluster.restart(leader).unwrap();
+    assert_eq!(cluster.member(leader).store, before);
+}
