@@ -58,7 +58,10 @@ static void list(void *user_data, raftcore_slice query, raftcore_output *answer)
 static raftcore_status restore(void *user_data, raftcore_input *input)
 {
     struct jobs *jobs = user_data;
-    return raftcore_input_read(input, jobs->text, sizeof jobs->text, &jobs->len, NULL);
+    raftcore_status status =
+        raftcore_input_read(input, jobs->text, sizeof jobs->text, &jobs->len, NULL);
+    /* `apply` never fills the buffer, so a snapshot that does is from a larger queue. */
+    return jobs->len < sizeof jobs->text ? status : RAFTCORE_ERR_STORAGE;
 }
 
 int main(int argc, char **argv)

@@ -9,6 +9,9 @@
 #define REQUEST_ID_WINDOW 65536
 #define URL_MAX 512
 #define VALUE_MAX 999000000 /* SQLite stores rows of up to 1,000,000,000 bytes */
+#if REQUEST_ID_MAX > UINT8_MAX || URL_MAX > UINT16_MAX || VALUE_MAX > UINT32_MAX
+#error "a limit does not fit the field that holds its length"
+#endif
 
 enum operation { OP_PUT = 1, OP_DELETE = 2 };
 

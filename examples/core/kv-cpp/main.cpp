@@ -36,6 +36,7 @@ public:
     /// Writes a key and returns whether the write was applied. Succeeds only on the leader.
     bool put(const std::string &key, const std::string &value)
     {
+        if (key.find('=') != key.npos) return false; // The first '=' of an entry ends its key.
         std::unique_lock lock(mutex_);
         raftcore::result<raftcore::proposed> taken = node_.propose(key + "=" + value);
         if (!taken || taken->outcome != RAFTCORE_OUTCOME_APPENDED) return false;
@@ -65,7 +66,7 @@ private:
     {
         // Ignore any error from the receiving member, because a real network would not report it to
         // the sender.
-        group_[m.to - 1]->node_.step(m.encoded).ignore();
+        group_.at(m.to - 1)->node_.step(m.encoded).ignore();
     }
     raftcore::result<> apply(const raftcore::entry &entry) override
     {

@@ -16,6 +16,9 @@ const (
 	urlMax       = 512
 )
 
+// These constants fail to compile if a limit does not fit the field that holds its length.
+const _, _ = uint8(requestIDMax), uint16(urlMax)
+
 var errForm = errors.New("malformed data")
 
 // The operations of a write.
