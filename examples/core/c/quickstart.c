@@ -1,5 +1,6 @@
 /* Three members of a group, in one process, agree on a log. */
 #include <raftcore.h>
+#include <assert.h>
 #include <stdio.h>
 
 static raftcore_node *nodes[3];
@@ -14,6 +15,7 @@ static void deliver(const raftcore_messages *messages) {
 static void drive(int n) {
     const raftcore_ready *ready;
     while (raftcore_node_ready(nodes[n], &ready, NULL) == RAFTCORE_OK && ready != NULL) {
+        assert(ready->snapshot == NULL); /* only a leader that compacts its log sends one */
         deliver(&ready->messages);
         raftcore_node_persist(nodes[n], ready, NULL); /* stores the Ready, in memory only */
         deliver(&ready->messages_after_sync);
