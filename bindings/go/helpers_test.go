@@ -3,6 +3,7 @@ package raft
 import (
 	"io"
 	"log"
+	"testing/synctest"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -20,4 +21,15 @@ func decoded(e *pb.Entry) pb.ConfChangeI {
 	var cc pb.ConfChangeV2
 	_ = proto.Unmarshal(e.Data, &cc)
 	return &cc
+}
+
+// offered returns the Ready that an idle node offers, if any. Call it inside [synctest.Test].
+func offered(n Node) (Ready, bool) {
+	synctest.Wait()
+	select {
+	case rd := <-n.Ready():
+		return rd, true
+	default:
+		return Ready{}, false
+	}
 }

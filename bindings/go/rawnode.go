@@ -192,25 +192,21 @@ func (rn *RawNode) proposeConfChange(kind pb.EntryType, data []byte) (ConfChange
 
 // ApplyConfChange applies a committed membership change and returns the new membership, which must
 // be stored in snapshots. After Close it returns nil.
+//
+// A change is skipped if a snapshot from the leader has overtaken its entry, and no entry that a
+// later Ready has returned holds an equal change. The result is then the membership of that
+// snapshot: create no snapshot until the application has restored it.
 func (rn *RawNode) ApplyConfChange(cc pb.ConfChangeI) *pb.ConfState {
-	data, err := proto.Marshal(asV2(cc))
-	if rn.note(err) != nil {
-		return nil
+	if cc == nil {
+		cc = &pb.ConfChangeV2{}
 	}
-	state, err := rn.node.ApplyConfChange(pb.EntryConfChangeV2, data)
+	state, err := rn.node.ApplyConfChange(cc)
 	if rn.note(err) != nil || state == nil {
 		// The change was not applied, because a snapshot already contains it or it is invalid.
 		// Return the current membership.
 		state, _, _ = rn.node.Details()
 	}
 	return state
-}
-
-func asV2(cc pb.ConfChangeI) *pb.ConfChangeV2 {
-	if cc == nil {
-		return &pb.ConfChangeV2{}
-	}
-	return cc.AsV2()
 }
 
 // Step takes a message from a peer or from a storage thread. It returns a [RefusedError] for a

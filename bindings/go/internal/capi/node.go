@@ -13,6 +13,7 @@ import (
 	"unsafe"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 )
 
 // Config is a node's configuration. It mirrors the C struct raftcore_config.
@@ -45,6 +46,7 @@ type Node struct {
 	// Whether storage writes are asynchronous.
 	async   bool
 	entries entryIndex
+	changes unappliedChanges
 	// The entries, hard state and snapshot that the application must store for the outstanding
 	// Ready.
 	handed handed
@@ -173,7 +175,7 @@ func (n *Node) Close() {
 	count(-1)
 	runtime.AddCleanup(n, freeBox, n.ref)
 	n.ref, n.entries, n.handed, n.scratch, n.kept = 0, entryIndex{}, handed{}, nil, kept{}
-	n.unstored = nil
+	n.unstored, n.changes = nil, unappliedChanges{}
 }
 
 // enter locks the node until leave is called. It also pins the goroutine to its OS thread, because
@@ -481,16 +483,23 @@ func (n *Node) ProposeConfChange(kind pb.EntryType, data []byte) (Proposed, erro
 	return n.proposed(status)
 }
 
-// ApplyConfChange applies a membership change, given as the type and data of its log entry. It
-// returns the new membership, or nil if a snapshot already includes the change.
-func (n *Node) ApplyConfChange(kind pb.EntryType, data []byte) (*pb.ConfState, error) {
+// ApplyConfChange applies a membership change. It returns the new membership, or nil if a snapshot
+// already includes the change.
+func (n *Node) ApplyConfChange(cc pb.ConfChangeI) (*pb.ConfState, error) {
+	data, err := proto.Marshal(cc.AsV2())
+	if err != nil {
+		return nil, err
+	}
 	if err := n.enter(); err != nil {
 		return nil, err
 	}
 	defer n.leave()
+	if n.changes.take(changeOf(cc)) {
+		return nil, nil
+	}
 	var state *C.raftcore_conf_state
-	status := C.rc_apply_conf_change(n.ref, C.int32_t(kind), bytes(data), C.size_t(len(data)),
-		&state)
+	status := C.rc_apply_conf_change(n.ref, C.int32_t(pb.EntryConfChangeV2), bytes(data),
+		C.size_t(len(data)), &state)
 	return n.takeConfState(status, state)
 }
 

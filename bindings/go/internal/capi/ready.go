@@ -253,12 +253,14 @@ func (n *Node) copyReady(rd *Ready, c *C.raftcore_ready) error {
 	if c.snapshot != nil {
 		rd.Snapshot = snapshot(c.snapshot)
 		x.log.drop(uint64(c.snapshot.index))
+		n.changes.onSnapshot()
 	}
 	// Copy the new entries first, because the committed entries may be among them.
 	rd.Entries = x.newEntries(&c.entries)
 	rd.CommittedEntries = x.copyEntries(&c.committed)
 	if last := len(rd.CommittedEntries); last > 0 {
 		x.applied = rd.CommittedEntries[last-1].GetIndex()
+		n.changes.onCommitted(rd.CommittedEntries)
 	}
 	if x.lost {
 		return errLost
