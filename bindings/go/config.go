@@ -8,7 +8,8 @@ import (
 )
 
 // Config is the configuration of a node. The fields up to TraceLogger are the same as in etcd's
-// raft. The later fields are raftcore's additions; their zero values give etcd's behaviour.
+// raft. The later fields are raftcore's additions; their zero values give etcd's behaviour, except
+// where that could lose a committed entry (see VotesWaitForSync).
 type Config struct {
 	// ID is this node's id. It must not be None, LocalAppendThread or LocalApplyThread, and it must
 	// never be reused.
@@ -70,10 +71,11 @@ type Config struct {
 	// stored membership against the log. The membership must reflect all of the log's changes up to
 	// Applied, or up to a later committed entry. Otherwise the node refuses to start.
 	MembershipIndex *uint64
-	// VotesWaitForSync makes a candidate request votes only after its log is synced. Without this
-	// option, as in etcd's raft, a vote request can advertise entries that are not durable yet. If
-	// the candidate then loses these entries in a crash, it can still count votes that were granted
-	// because of the lost entries.
+	// VotesWaitForSync makes a candidate request votes only after its log is synced. Otherwise it
+	// could lose entries in a crash, and still count the votes that were granted because of them.
+	// With AsyncStorageWrites the option is always on, unlike in etcd's raft: vote requests are
+	// among the Responses of the append thread. Without AsyncStorageWrites it changes only the
+	// order of a Ready's messages, which a candidate sends after the sync anyway.
 	VotesWaitForSync bool
 	// CoalesceAppends makes a leader send each member a single append message per Ready, covering
 	// everything proposed and committed since the last one. Without this option, as in etcd's raft,
@@ -164,8 +166,9 @@ func (c *Config) toLibrary() capi.Config {
 		HeartbeatTicks: uint32(c.HeartbeatTick), ReadOnly: readOnly, CheckQuorum: c.CheckQuorum,
 		PreVote: c.PreVote, ForwardProposals: !c.DisableProposalForwarding,
 		ValidateConfChanges: !c.DisableConfChangeValidation,
-		StepDownOnRemoval:   c.StepDownOnRemoval, VotesWaitForSync: c.VotesWaitForSync,
-		CoalesceAppends: c.CoalesceAppends, AnswerStaleRequests: c.AnswerStaleRequests,
+		StepDownOnRemoval:   c.StepDownOnRemoval,
+		VotesWaitForSync:    c.VotesWaitForSync || c.AsyncStorageWrites,
+		CoalesceAppends:     c.CoalesceAppends, AnswerStaleRequests: c.AnswerStaleRequests,
 		SnapshotTimeoutTicks: uint32(c.SnapshotTimeoutTick),
 	}
 }

@@ -2,6 +2,7 @@ package raft
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -170,5 +171,17 @@ func TestReassigningAFieldOfOneMessageDoesNotAffectTheOthers(t *testing.T) {
 	messages[0].To, messages[0].From, messages[0].Term = &nobody, &nobody, &nobody
 	if messages[1].GetTo() == 0 || messages[1].GetFrom() != 1 || messages[1].GetTerm() == 0 {
 		t.Fatalf("%v", messages[1])
+	}
+}
+
+// A vote that was granted for entries which the candidate then loses could elect a leader that
+// lacks a committed entry.
+func TestVoteRequestsWaitForTheAppendThreadByDefault(t *testing.T) {
+	candidate := newGroup(t, 3, func(c *Config) { c.AsyncStorageWrites = true }).members[1]
+	must(t, candidate.Campaign())
+	rd := candidate.Ready()
+	isVote := func(m *pb.Message) bool { return m.GetType() == pb.MsgVote }
+	if len(rd.Messages) != 1 || !slices.ContainsFunc(rd.Messages[0].Responses, isVote) {
+		t.Fatalf("want the vote requests among the responses: %s", DescribeReady(rd, nil))
 	}
 }

@@ -70,6 +70,9 @@ func (m *member) ready() bool {
 		m.show("no Ready")
 		return false
 	}
+	if m.group.config.AsyncStorageWrites {
+		rd.Messages = withVotesHeld(rd.Messages)
+	}
 	m.showReady(rd)
 	for _, state := range rd.ReadStates {
 		if m.group.isLastRead(state.RequestCtx) {
@@ -93,6 +96,36 @@ func (m *member) ready() bool {
 		}
 	}
 	return true
+}
+
+// withVotesHeld returns the messages of a Ready with its vote requests as the first responses of
+// the append thread.
+//
+// Differs: with asynchronous storage writes, etcd's raft sends vote requests at once, and raftcore
+// after the write. Only the build with etcd's raft gets the flag that moves the requests, so the
+// comparison fails if raftcore sends one early.
+func withVotesHeld(messages []message) (result []message) {
+	var votes []message
+	isVote := func(m message) bool { return number(m, "Type") == uint64(pb.MsgVote) }
+	for _, sent := range messages {
+		if isVote(sent) && *holdsVotes {
+			votes = append(votes, sent)
+			continue
+		}
+		if number(sent, "To") == raft.LocalAppendThread {
+			var others []message
+			for _, response := range sent.Responses {
+				if isVote(response) {
+					votes = append(votes, response)
+				} else {
+					others = append(others, response)
+				}
+			}
+			sent.Responses = slices.Concat(votes, others)
+		}
+		result = append(result, sent)
+	}
+	return result
 }
 
 func (m *member) showReady(rd raft.Ready) {
