@@ -13,7 +13,7 @@
 // A [MemoryStorage] loses the log when the process exits. [OpenStorage] opens a [DurableStorage],
 // which keeps the log on disk and is used in the same way.
 //
-// This package does not panic on bad input. A [Node] created from bad input is stopped, and its
-// [Diagnostics] report the error. If a RawNode method without an error result fails, RawNode.Err
-// returns the error.
+// This package does not panic on bad input. A [Node] that cannot work stops, and its [Diagnostics]
+// report the error. If a RawNode method without an error result fails, RawNode.Err returns the
+// error.
 package raft

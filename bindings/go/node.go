@@ -1,9 +1,12 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
+	"time"
 
 	"github.com/raftcore/raftcore/bindings/go/internal/capi"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -15,9 +18,10 @@ import (
 //	node := raft.StartNode(config, peers)
 //	if err := node.(raft.Diagnostics).Err(); err != nil { … }
 type Diagnostics interface {
-	// Err returns the error that stopped the node: either the node was created from invalid input,
-	// or its storage failed in the middle of an operation. etcd's raft panics in these cases. Err
-	// returns nil while the node runs and after Stop.
+	// Err returns the error that stopped the node: it was created from invalid input, its storage
+	// kept failing for a second, Advance came before the Ready was stored, or it is faulted. Such a
+	// node offers no more Readies, and its calls return ErrStopped. Err returns nil while the node
+	// runs, and if Stop has stopped it.
 	Err() error
 	// ProposeConfChangeOutcome is like ProposeConfChange, but also reports whether the change was
 	// appended, forwarded to the leader, or replaced with an empty entry.
@@ -25,23 +29,26 @@ type Diagnostics interface {
 }
 
 // StartNode creates a node that bootstraps a group with the given peers as members. If the storage
-// is a [DurableStorage] that already holds a group, StartNode behaves like RestartNode. If the
-// input is invalid, the returned node is already stopped, and its Err method (see [Diagnostics])
-// returns the error.
+// already has entries or a snapshot, StartNode behaves like RestartNode. If the input is invalid,
+// the returned node is already stopped, and its Err method (see [Diagnostics]) returns the error.
 func StartNode(c *Config, peers []Peer) Node {
 	if len(peers) == 0 {
-		return stoppedNode(cannotStart(errors.New("no peers given; use RestartNode instead")))
+		return stoppedNode(c, cannotStart(errors.New("no peers given; use RestartNode instead")))
 	}
 	rn, err := NewRawNode(c)
 	if err != nil {
-		return stoppedNode(err)
+		return stoppedNode(c, err)
 	}
-	err = rn.Bootstrap(peers)
-	if code, ok := err.(*CodeError); ok && code.Code == capi.StatusBootstrapped &&
-		rn.durable != nil {
-		rn.logger.Info("raft.node: the group is already bootstrapped, restarting it")
-	} else if err != nil {
-		rn.logger.Warningf("error occurred during starting a new node: %v", err)
+	if err := rn.Bootstrap(peers); err != nil {
+		switch state, _ := rn.node.State(); {
+		case state.LastIndex == 0:
+			rn.Close()
+			return stoppedNode(c, cannotStart(err))
+		case rn.durable != nil:
+			rn.logger.Info("raft.node: the group is already bootstrapped, restarting it")
+		default:
+			rn.logger.Warningf("error occurred during starting a new node: %v", err)
+		}
 	}
 	return run(rn)
 }
@@ -51,7 +58,7 @@ func StartNode(c *Config, peers []Peer) Node {
 func RestartNode(c *Config) Node {
 	rn, err := NewRawNode(c)
 	if err != nil {
-		return stoppedNode(err)
+		return stoppedNode(c, err)
 	}
 	return run(rn)
 }
@@ -61,11 +68,11 @@ func RestartNode(c *Config) Node {
 func RecoverNode(c *Config) Node {
 	rn, err := NewRawNode(c)
 	if err != nil {
-		return stoppedNode(err)
+		return stoppedNode(c, err)
 	}
 	if err := rn.RecoverLostQuorum(); err != nil {
 		rn.Close()
-		return stoppedNode(err)
+		return stoppedNode(c, err)
 	}
 	return run(rn)
 }
@@ -97,6 +104,8 @@ type node struct {
 	done      chan struct{}
 
 	raw *RawNode
+	// asyncAdvance logs the first call of Advance with asynchronous storage writes.
+	asyncAdvance sync.Once
 
 	mu  sync.Mutex
 	err error
@@ -126,8 +135,13 @@ func run(rn *RawNode) Node {
 	return n
 }
 
-// stoppedNode returns a Node that has already stopped with the error err.
-func stoppedNode(err error) Node {
+// stoppedNode logs err, and returns a Node that has already stopped with that error.
+func stoppedNode(c *Config, err error) Node {
+	log := getLogger()
+	if c != nil && c.Logger != nil {
+		log = c.Logger
+	}
+	log.Errorf("raft.node: not started: %v", err)
 	n := newNode(nil)
 	n.err = err
 	close(n.done)
@@ -143,54 +157,93 @@ type loop struct {
 	proposals chan proposal
 	// ready is the Ready that the application has not received yet. readies is the channel to send
 	// it on, or nil if there is no such Ready.
-	ready   Ready
+	ready   capi.Ready
 	readies chan Ready
 	// The channel for Advance calls. It is set when the application receives a Ready, and is nil
 	// again after the application calls Advance.
 	advances chan struct{}
+	// The text of the last error that warn has logged.
+	warning string
 }
 
 func (n *node) run() {
 	defer close(n.done)
 	defer n.raw.Close()
 	l := loop{node: n}
+	if err := l.serve(); err != ErrStopped {
+		n.mu.Lock()
+		n.err = err
+		n.mu.Unlock()
+		n.raw.logger.Errorf("raft.node: %x stopped: %v; remove the cause, then call RestartNode",
+			n.raw.id, err)
+		n.raw.cannotContinue(err)
+	}
+}
+
+// serve processes events until Stop is called, and then returns ErrStopped. It returns any other
+// error if the node cannot work: it is faulted, or cannot build or finish a Ready.
+func (l *loop) serve() error {
 	for {
-		state, err := n.raw.node.State()
-		if err != nil || state.Faulted {
-			n.fail(err)
-			return
+		state, err := l.raw.node.State()
+		if err != nil {
+			return translate(err)
+		}
+		if state.Faulted {
+			// The state does not have the cause, but the error of each call does.
+			return cmp.Or(translate(l.raw.node.Tick()), ErrFaulted)
 		}
 		if state.Leader != l.leader {
 			l.watchLeader(&state)
 		}
-		if l.readies == nil && l.advances == nil && n.raw.HasReady() {
+		if l.readies == nil && l.advances == nil && l.raw.HasReady() {
 			// Process pending messages and proposals before taking the Ready, because their effects
 			// cannot be added to it afterwards.
 			if stopped, took := l.poll(); stopped {
-				return
+				return ErrStopped
 			} else if took {
 				continue
 			}
-			l.ready, l.readies = n.raw.Ready(), n.readies
+			if err := l.withRetries(func() error { return l.raw.ready(&l.ready) }); err != nil {
+				return fmt.Errorf("cannot build a Ready: %w", err)
+			}
+			l.readies = l.node.readies
 		}
-		if l.wait() {
-			return
+		if err := l.wait(); err != nil {
+			return err
 		}
 	}
 }
 
-// fail records the error that stops the node.
-func (n *node) fail(err error) {
-	if err == nil {
-		if _, err = n.raw.node.Ready(new(capi.Ready)); err == nil {
-			err = ErrFaulted
-		}
+// withRetries makes a call without which the node cannot go on. It repeats the call for about a
+// second while the storage fails, so that a brief shortage, as of file descriptors, stops no node.
+func (l *loop) withRetries(call func() error) error {
+	var last error
+	err := call()
+	for pause := time.Millisecond; capi.IsStorageFailure(err) && pause < time.Second; pause *= 2 {
+		time.Sleep(pause)
+		last, err = err, call()
 	}
-	n.mu.Lock()
-	n.err = translate(err)
-	n.mu.Unlock()
-	n.raw.logger.Errorf("raft.node: stopped: %v", n.err)
-	n.raw.cannotContinue(n.err)
+	if err == nil {
+		l.warn(translate(last))
+	}
+	return translate(err)
+}
+
+// warn logs an error that leaves the node able to work and that no caller receives, unless it
+// repeats the last one. The library itself logs dropped proposals, and the refusal of a message
+// that it could decode.
+func (l *loop) warn(err error) {
+	if err == nil {
+		return
+	}
+	refused, isRefused := err.(*RefusedError)
+	isLogged := isRefused && refused.Code != capi.RefusalMalformed || err == ErrStepLocalMsg ||
+		err == ErrStepPeerNotFound || errors.Is(err, ErrProposalDropped)
+	// A fault is logged when it stops the node.
+	if !isLogged && !errors.Is(err, ErrFaulted) && err.Error() != l.warning {
+		l.warning = err.Error()
+		l.raw.logger.Warningf("raft.node: %x continues after an error: %v", l.raw.id, err)
+	}
 }
 
 // watchLeader handles a change of leader. It logs the change, and enables proposals only while
@@ -218,7 +271,7 @@ func (l *loop) poll() (stopped, took bool) {
 	case p := <-l.proposals:
 		l.propose(p)
 	case m := <-l.messages:
-		_ = l.raw.take(m)
+		l.warn(l.raw.take(m))
 	case <-l.stop:
 		return true, false
 	default:
@@ -227,31 +280,33 @@ func (l *loop) poll() (stopped, took bool) {
 	return false, true
 }
 
-// wait processes the next event. It returns true when the node must stop.
-func (l *loop) wait() bool {
+// wait processes the next event. It returns an error when the node must stop.
+func (l *loop) wait() error {
 	select {
 	case p := <-l.proposals:
 		l.propose(p)
 	case m := <-l.messages:
-		_ = l.raw.take(m)
+		l.warn(l.raw.take(m))
 	case c := <-l.changes:
 		c.result <- l.applyConfChange(c.cc)
 	case <-l.ticks:
-		l.raw.Tick()
-	case l.readies <- l.ready:
-		l.ready, l.readies = Ready{}, nil
+		l.warn(l.raw.tick())
+	case l.readies <- l.ready.Ready:
+		l.ready, l.readies = capi.Ready{}, nil
 		if !l.raw.async {
 			l.advances = l.node.advances
 		}
 	case <-l.advances:
-		l.raw.Advance(Ready{})
+		if err := l.withRetries(l.raw.advance); err != nil {
+			return fmt.Errorf("cannot advance: %w", err)
+		}
 		l.advances = nil
 	case answer := <-l.statuses:
 		answer <- l.raw.Status()
 	case <-l.stop:
-		return true
+		return ErrStopped
 	}
-	return false
+	return nil
 }
 
 func (l *loop) propose(p proposal) {
@@ -269,6 +324,8 @@ func (l *loop) propose(p proposal) {
 	}
 	if p.result != nil {
 		p.result <- err
+	} else {
+		l.warn(err)
 	}
 }
 
@@ -276,7 +333,8 @@ func (l *loop) propose(p proposal) {
 // longer accepted.
 func (l *loop) applyConfChange(cc pb.ConfChangeI) *pb.ConfState {
 	before, _, _ := l.raw.node.Details()
-	after := l.raw.ApplyConfChange(cc)
+	after, err := l.raw.applyConfChange(cc)
+	l.warn(err)
 	id := l.raw.BasicStatus().ID
 	if isMember(before, id) && !isMember(after, id) {
 		l.proposals = nil
@@ -422,8 +480,12 @@ func (n *node) propose(ctx context.Context, p proposal) error {
 // Ready returns the channel of Readies. It is never closed.
 func (n *node) Ready() <-chan Ready { return n.readies }
 
-// Advance reports that the last Ready is done.
+// Advance reports that the last Ready is done. The node stops if that Ready is not in the storage.
 func (n *node) Advance() {
+	if n.raw != nil && n.raw.async {
+		n.asyncAdvance.Do(func() { n.raw.logger.Warning(errAsyncAdvance) })
+		return
+	}
 	select {
 	case n.advances <- struct{}{}:
 	case <-n.done:

@@ -137,7 +137,13 @@ func (rn *RawNode) Bootstrap(peers []Peer) error {
 func (rn *RawNode) RecoverLostQuorum() error { return rn.translate(rn.node.RecoverLostQuorum()) }
 
 // Tick reports that one tick has passed.
-func (rn *RawNode) Tick() { rn.cannotContinue(rn.note(rn.node.Tick())) }
+func (rn *RawNode) Tick() { _ = rn.tick() }
+
+func (rn *RawNode) tick() error {
+	err := rn.note(rn.node.Tick())
+	rn.cannotContinue(err)
+	return err
+}
 
 // TickQuiesced is like Tick, but never sends heartbeats or starts an election.
 //
@@ -197,16 +203,21 @@ func (rn *RawNode) proposeConfChange(kind pb.EntryType, data []byte) (ConfChange
 // later Ready has returned holds an equal change. The result is then the membership of that
 // snapshot: create no snapshot until the application has restored it.
 func (rn *RawNode) ApplyConfChange(cc pb.ConfChangeI) *pb.ConfState {
+	state, _ := rn.applyConfChange(cc)
+	return state
+}
+
+func (rn *RawNode) applyConfChange(cc pb.ConfChangeI) (*pb.ConfState, error) {
 	if cc == nil {
 		cc = &pb.ConfChangeV2{}
 	}
 	state, err := rn.node.ApplyConfChange(cc)
-	if rn.note(err) != nil || state == nil {
+	if state == nil {
 		// The change was not applied, because a snapshot already contains it or it is invalid.
 		// Return the current membership.
 		state, _, _ = rn.node.Details()
 	}
-	return state
+	return state, rn.note(err)
 }
 
 // Step takes a message from a peer or from a storage thread. It returns a [RefusedError] for a
@@ -444,11 +455,19 @@ func (rn *RawNode) HasReady() bool { return rn.node.HasReady() }
 // to do, or if Advance was not yet called for the previous Ready.
 func (rn *RawNode) Ready() Ready {
 	var rd capi.Ready
-	if _, err := rn.node.Ready(&rd); err != nil {
+	if err := rn.ready(&rd); err != nil {
 		err = rn.note(err)
 		rn.logger.Errorf("raft: no Ready: %v", err)
 		rn.cannotContinue(err)
 		return Ready{}
+	}
+	return rd.Ready
+}
+
+// ready fills rd, which is empty. The error is the C library's.
+func (rn *RawNode) ready(rd *capi.Ready) error {
+	if _, err := rn.node.Ready(rd); err != nil {
+		return err
 	}
 	if first := rn.first.Load(); first != nil {
 		first.putInto(&rd.Ready)
@@ -459,25 +478,31 @@ func (rn *RawNode) Ready() Ready {
 	case rn.memory != nil && (len(rd.Entries) > 0 || rd.HardState != nil || rd.Snapshot != nil):
 		rn.memory.node.Store(rn.node)
 	}
-	return rd.Ready
+	return nil
 }
+
+var errAsyncAdvance = errors.New("raft: Advance must not be called with AsyncStorageWrites")
 
 // Advance reports that the application has handled the last Ready. If its entries are not in the
 // storage, the Ready stays outstanding, and Err returns an error.
 func (rn *RawNode) Advance(_ Ready) {
 	if rn.async {
-		misuse := errors.New("raft: Advance must not be called with AsyncStorageWrites")
-		rn.cannotContinue(rn.note(misuse))
+		rn.cannotContinue(rn.note(errAsyncAdvance))
 		return
 	}
-	if err := rn.note(rn.node.Advance()); err != nil {
+	if err := rn.note(rn.advance()); err != nil {
 		rn.logger.Errorf("raft: the Ready stays outstanding: %v", err)
 		rn.cannotContinue(err)
-		return
 	}
-	if rn.memory != nil && rn.memory.node.Load() == rn.node {
+}
+
+// advance finishes the outstanding Ready. The error is the C library's.
+func (rn *RawNode) advance() error {
+	err := rn.node.Advance()
+	if err == nil && rn.memory != nil && rn.memory.node.Load() == rn.node {
 		rn.memory.node.CompareAndSwap(rn.node, nil)
 	}
+	return err
 }
 
 // BasicStatus returns the status without membership and progress.

@@ -41,6 +41,13 @@ type Error struct {
 
 func (e *Error) Error() string { return "raft: " + e.Text }
 
+// IsStorageFailure reports whether a call failed in the storage or the operating system. Such a
+// call has not changed the node, and may be repeated.
+func IsStorageFailure(err error) bool {
+	e, ok := err.(*Error)
+	return ok && (e.Status/100 == StatusStorage/100 || e.Status == StatusOperatingSystem)
+}
+
 // The codes of the C API that the Go API distinguishes.
 const (
 	StatusRefused           = C.RAFTCORE_ERR_REFUSED
@@ -54,7 +61,6 @@ const (
 	StatusSnapshotOutOfDate = C.RAFTCORE_ERR_SNAPSHOT_OUT_OF_DATE
 	StatusFaulted           = C.RAFTCORE_ERR_FAULTED
 	StatusStorageInUse      = C.RAFTCORE_ERR_STORAGE_IN_USE
-	StatusBootstrapped      = C.RAFTCORE_ERR_BOOTSTRAPPED
 	StatusStaleReady        = C.RAFTCORE_ERR_STALE_READY
 	StatusStopped           = C.RAFTCORE_ERR_STOPPED
 	StatusDiskFull          = C.RAFTCORE_ERR_DISK_FULL
@@ -68,6 +74,7 @@ const (
 	StatusGroupExists       = C.RAFTCORE_ERR_GROUP_EXISTS
 	StatusUnknownSnapshot   = C.RAFTCORE_ERR_UNKNOWN_SNAPSHOT
 	StatusOperatingSystem   = C.RAFTCORE_ERR_OS
+	RefusalMalformed        = C.RAFTCORE_REFUSAL_MALFORMED
 	RefusalLocalKind        = C.RAFTCORE_REFUSAL_LOCAL_KIND
 	RefusalNotAMember       = C.RAFTCORE_REFUSAL_NOT_A_MEMBER
 	RefusalCommitBeyondLog  = C.RAFTCORE_REFUSAL_COMMIT_BEYOND_LOG

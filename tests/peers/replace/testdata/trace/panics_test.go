@@ -54,6 +54,10 @@ type unreadable struct{ raft.Storage }
 
 func (unreadable) LastIndex() (uint64, error) { return 0, errors.New("the disk has failed") }
 
+type compacted struct{ raft.Storage }
+
+func (compacted) Entries(_, _, _ uint64) ([]entry, error) { return nil, raft.ErrCompacted }
+
 func TestPanics(t *testing.T) {
 	trace(func(*rand.Rand) {
 		// This heartbeat has commit index 9, which implies that the member once acknowledged nine
@@ -68,6 +72,13 @@ func TestPanics(t *testing.T) {
 		show("Advance with asynchronous writes", callsPanicf(func(c *raft.Config) {
 			c.AsyncStorageWrites = true
 			must(raft.NewRawNode(c)).Advance(raft.Ready{})
+		}))
+		show("a Node cannot read its committed entries", callsPanicf(func(c *raft.Config) {
+			storage := raft.NewMemoryStorage()
+			check(storage.Append([]entry{newEntry(1, 1, pb.EntryNormal, nil)}))
+			check(storage.SetHardState(newHardState(1, 0, 1)))
+			c.Storage = compacted{storage}
+			raft.RestartNode(c)
 		}))
 		show("no peers", panics(func() { raft.StartNode(emptyMember(), nil) }))
 		show("a bad configuration", panics(func() { _, _ = raft.NewRawNode(&raft.Config{}) }),
