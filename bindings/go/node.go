@@ -174,7 +174,7 @@ func (n *node) run() {
 		n.mu.Lock()
 		n.err = err
 		n.mu.Unlock()
-		n.raw.logger.Errorf("raft.node: %x stopped: %v; remove the cause, then call RestartNode",
+		n.raw.logger.Errorf("raft.node: %d stopped: %v; remove the cause, then call RestartNode",
 			n.raw.id, err)
 		n.raw.cannotContinue(err)
 	}
@@ -242,7 +242,7 @@ func (l *loop) warn(err error) {
 	// A fault is logged when it stops the node.
 	if !isLogged && !errors.Is(err, ErrFaulted) && err.Error() != l.warning {
 		l.warning = err.Error()
-		l.raw.logger.Warningf("raft.node: %x continues after an error: %v", l.raw.id, err)
+		l.raw.logger.Warningf("raft.node: %d continues after an error: %v", l.raw.id, err)
 	}
 }
 
@@ -252,13 +252,13 @@ func (l *loop) watchLeader(state *capi.State) {
 	log := l.raw.logger
 	switch {
 	case state.Leader == None:
-		log.Infof("raft.node: %x lost leader %x at term %d", state.ID, l.leader, state.Term)
+		log.Infof("raft.node: %d lost leader %d at term %d", state.ID, l.leader, state.Term)
 		l.proposals = nil
 	case l.leader == None:
-		log.Infof("raft.node: %x elected leader %x at term %d", state.ID, state.Leader, state.Term)
+		log.Infof("raft.node: %d elected leader %d at term %d", state.ID, state.Leader, state.Term)
 		l.proposals = l.node.proposals
 	default:
-		log.Infof("raft.node: %x changed leader from %x to %x at term %d", state.ID, l.leader,
+		log.Infof("raft.node: %d changed leader from %d to %d at term %d", state.ID, l.leader,
 			state.Leader, state.Term)
 		l.proposals = l.node.proposals
 	}

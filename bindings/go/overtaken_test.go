@@ -177,6 +177,13 @@ func TestOvertakenChangeIsSkipped(t *testing.T) {
 			m.queue[3] = jointly(remove(0), remove(2))
 			m.applyNext(4, 1, 2, 3, 4)
 		},
+		"behind a veto with an empty change": func(m *lateMember) {
+			m.applyNext(3, 1, 2, 3)
+			m.commit(remove(1), addLearner(4), addVoter(4))
+			m.overtake(1, 2, 3, 4)
+			m.queue[0] = &pb.ConfChange{}
+			m.applyNext(2, 1, 2, 3, 4)
+		},
 		"rebuilt without its id and context": func(m *lateMember) {
 			m.commit(&pb.ConfChange{Type: pb.ConfChangeRemoveNode.Enum(), NodeId: ref(uint64(2)),
 				Id: ref(uint64(7)), Context: []byte("why")})

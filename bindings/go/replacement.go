@@ -29,7 +29,7 @@ func cannotStart(err error) error {
 // panics, so that the process supervisor notices the failure.
 func (rn *RawNode) cannotContinue(err error) {
 	if isReplacement && err != nil && err != ErrStopped {
-		rn.logger.Panicf("member %x cannot continue: %v", rn.id, err)
+		rn.logger.Panicf("member %d cannot continue: %v", rn.id, err)
 	}
 }
 
@@ -41,7 +41,7 @@ func (rn *RawNode) translate(err error) error {
 	}
 	switch e := err.(type) {
 	case *DroppedError:
-		rn.logger.Infof("member %x dropped a proposal: %v", rn.id, e.Reason)
+		rn.logger.Infof("member %d dropped a proposal: %v", rn.id, e.Reason)
 		return ErrProposalDropped
 	case *RefusedError:
 		// These two reasons for refusing a message are fatal: the member has lost entries that it

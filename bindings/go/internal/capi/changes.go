@@ -84,6 +84,10 @@ func (u *unappliedChanges) add(data []byte, into interface {
 // overtaken change and no later one. If c matches both, the application may have vetoed or
 // discarded the overtaken change, and skipping the later one would lose it for good.
 func (u *unappliedChanges) take(c change) (isOvertaken bool) {
+	hasNode := func(step *pb.ConfChangeSingle) bool { return step.GetNodeId() != 0 }
+	if len(c.steps) > 0 && !slices.ContainsFunc(c.steps, hasNode) {
+		return false // A veto of all steps does not show which change it stands for.
+	}
 	oldest := slices.IndexFunc(u.list, c.matches)
 	if oldest < 0 {
 		return false
