@@ -1,19 +1,46 @@
-"""Writes a snapshot of a `DurableStorage` as a file, and reads it back."""
+"""A node whose snapshots are files, so that they need not fit into memory."""
+
+import asyncio
 
 import raftcore
+from raftcore.aio import Node
 
 
-def save(storage, index, members, lines):
-    """Save a snapshot of the state as of `index`, and compact the log up to that index."""
-    with storage.write_snapshot(index, members) as file:
-        file.writelines(lines)
-    storage.store_snapshot(file.snapshot)
-    storage.compact(index)
+class Lines:
+    def __init__(self, storage):
+        self.storage, self.lines = storage, []
+        self.node = Node(
+            raftcore.Config(id=1),
+            storage=storage,
+            apply=lambda entry: self.lines.append(entry.data),
+            # These two take long, so they run in another thread. No entry is applied meanwhile.
+            snapshot=lambda: asyncio.to_thread(self.write_file),
+            restore=lambda snapshot: asyncio.to_thread(self.read_file, snapshot),
+            snapshot_entries=2,  # Use thousands in production.
+        )
+
+    def write_file(self):
+        with self.storage.write_snapshot(self.node.applied) as file:
+            file.writelines(self.lines)
+        return file.snapshot.data  # A reference to the closed file.
+
+    def read_file(self, snapshot):
+        with self.storage.open_snapshot(snapshot) as file:
+            self.lines = list(file)
 
 
-with raftcore.DurableStorage("data", voters=[1]) as storage:
-    storage.append([raftcore.Entry(term=1, index=1)])
-    _, members = storage.initial_state()
-    save(storage, 1, members, [b"one\n", b"two\n"])
-    with storage.open_snapshot(storage.snapshot()) as file:
-        assert file.readlines() == [b"one\n", b"two\n"]
+async def add(*lines):
+    with raftcore.DurableStorage("data") as storage:
+        state = Lines(storage)
+        async with state.node as node:
+            if node.status().last_index == 0:
+                node.raw().bootstrap([raftcore.Peer(1)])
+            await node.wait_for_leader()
+            for line in lines:
+                await node.propose(line)
+        assert storage.first_index() > 1
+        return state.lines
+
+
+asyncio.run(add(b"one\n", b"two\n", b"three\n"))
+assert asyncio.run(add(b"four\n")) == [b"one\n", b"two\n", b"three\n", b"four\n"]

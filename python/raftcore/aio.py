@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Any, Protocol, Self, runtime_checkable
 
 from . import (
     AppliedConfChange,
+    Compacted,
     ConfChange,
     ConfChangeKind,
     ConfChangeRefusal,
@@ -38,7 +39,6 @@ from . import (
     ForkedError,
     MemoryStorage,
     Message,
-    MessageKind,
     OutcomeUnknown,
     Position,
     ProposalDropped,
@@ -60,6 +60,7 @@ from ._core.applier import Applier, Callbacks, Owner
 from ._core.compactor import Compactor
 from ._core.handover import Handover
 from ._core.node_log import NodeLog, Storage
+from ._core.pacing import Pacing
 from ._core.proposals import Proposals
 from ._core.reads import Reads
 from ._core.sender import Sender
@@ -190,14 +191,16 @@ class Node:
     with `async for ready in node`.
 
     `snapshot()` returns the application's state as bytes, and `restore(snapshot)` replaces the
-    state with `snapshot.data`. The node calls `snapshot` between entries: after `snapshot_entries`
-    new entries, when a new member needs a snapshot, and when the disk is almost full. It then
-    compacts the log, but keeps half of `snapshot_entries` for members that lag. If `snapshot`
-    fails, the node logs the error and tries again later.
+    state with `snapshot.data`. `snapshot` needs the other two callbacks. The node calls it between
+    entries: after `snapshot_entries` new entries, when a new member needs a snapshot, and when the
+    disk is almost full. An entry counts once more for each 4 KiB of its size. The node then
+    compacts the log, but keeps up to half of `snapshot_entries` for members that lag. If `snapshot`
+    fails, the node logs the error and tries again after ten election timeouts.
 
     The three callbacks run one at a time, and may be coroutine functions. Raft goes on while one
-    awaits, but not while one blocks the event loop. A call that waits for this node would deadlock
-    there, so it raises ReentryError. Calling `wait_for_leader` is allowed if a leader is known.
+    awaits, unless a snapshot from the leader waits for it, but not while one blocks the event loop.
+    A call that waits for this node would deadlock there, so it raises ReentryError. Calling
+    `wait_for_leader` is allowed if a leader is known.
 
     `recover_lost_quorum` makes this node the only member of its group when it starts, after the
     quorum was lost permanently: see `RawNode.recover_lost_quorum`.
@@ -246,15 +249,16 @@ class Node:
         self._outstanding: Ready | None = None
         self._wake = asyncio.Event()
         self._changed = asyncio.Event()
+        # Set once the entries that were committed before the start are applied.
+        self._replayed = asyncio.Event()
+        self._replay_until = 0
         self._proposals = Proposals()
         election_ticks = config.election_timeout_ticks
         self._limit_ticks = _LIMIT_ELECTIONS * election_ticks
         self._reads = Reads(self._request_read, _RETRY_ELECTIONS * election_ticks)
         # Each subscriber gets every event, and None when the node stops.
         self._subscribers: set[Callable[[Event | None], None]] = set()
-        # The commit index in the last Ready, and the response that `_pace` holds back.
-        self._commit = 0
-        self._held_response: Message | None = None
+        self._pacing = Pacing()
         self._ticks = 0
         # The node's role and term at the last check in `_check_leadership`, the method that decides
         # whether the pending proposals must fail.
@@ -288,7 +292,9 @@ class Node:
             recover_lost_quorum=self._recover_lost_quorum,
         )
         self._compactor.start(snapshot, self._raw.status().applied)
+        self._replay_until = self._raw.status().commit
         await self._applier.start(snapshot)
+        self._on_progress()
         self._schedule_tick()
         if self._callbacks.apply is not None:
             self._runner = asyncio.create_task(self._stop_on_error(self._run))
@@ -461,10 +467,14 @@ class Node:
         return await read
 
     async def wait_for_leader(self) -> int:
-        """Wait until this node knows a leader and return it. Use asyncio.timeout for a limit."""
+        """Wait until this node knows a leader and return it. Use asyncio.timeout for a limit.
+
+        A call that has to wait also waits until the node has replayed its stored log.
+        """
         while (leader := self.leader) is None:
             self._open_to_wait()
             await self._changed.wait()
+            await self._replayed.wait()
         return leader
 
     async def events(self) -> AsyncIterator[Event]:
@@ -530,27 +540,8 @@ class Node:
                     self._open().storage_response(reply)
                 else:
                     messages.append(reply)
-            await self._sender.send(self._pace(ready, messages))
+            await self._sender.send(self._pacing.select(messages, ready, self._applier.queued))
             self._on_ready(ready)
-
-    def _pace(self, ready: Ready, messages: list[Message]) -> list[Message]:
-        """Return the messages to send now, so that the log does not outrun a slow `apply`.
-
-        While committed entries do not fit into the applier's queue, the node acknowledges no new
-        ones. The leader then sends at most `Config.max_inflight_messages` further appends. The
-        latest response stands for all that were held back.
-        """
-        # Compare with the previous commit index: the core hands out only stored entries.
-        is_behind = self._applier.queued < self._commit
-        if (hard_state := ready.hard_state) is not None:
-            self._commit = hard_state.commit
-        if not is_behind:
-            held, self._held_response = self._held_response, None
-            return messages if held is None else [held, *messages]
-        for message in messages:
-            if message.kind is MessageKind.APPEND_RESPONSE:
-                self._held_response = message
-        return [it for it in messages if it.kind is not MessageKind.APPEND_RESPONSE]
 
     async def _stop_on_error(self, work: Callable[[], Awaitable[None]]) -> None:
         try:
@@ -590,7 +581,7 @@ class Node:
 
     def _on_applied(self, entries: Entries, results: Mapping[int, object]) -> None:
         self._proposals.applied(entries, results)
-        self._reads.applied(self.applied)
+        self._on_progress()
         self._wake.set()
 
     def _on_restored(self, snapshot: Snapshot) -> None:
@@ -598,8 +589,13 @@ class Node:
         self._proposals.fail_if(
             lambda _, index: index <= snapshot.index, "a snapshot replaced the proposal's entry"
         )
-        self._reads.applied(snapshot.index)
+        self._on_progress()
         self._emit(SnapshotRestored(snapshot.position, snapshot.conf_state))
+
+    def _on_progress(self) -> None:
+        self._reads.applied(self.applied)
+        if self.applied >= self._replay_until:
+            self._replayed.set()
 
     def _on_ready(self, ready: Ready) -> None:
         if states := ready.read_states:
@@ -675,11 +671,13 @@ class Node:
         self._ticks += 1
         if self._ticks % (_WARNING_ELECTIONS * self._config.election_timeout_ticks) == 0:
             self._sender.warn_again()
-        if self._ticks % self._config.election_timeout_ticks == 0:
-            self._applier.check_snapshot()
         try:
-            self._raw.tick()
-            self._handover.tick(self._raw)
+            # `apply` may compact entries of its own batch. The core wants to read those before a
+            # campaign, which therefore waits for the end of the batch.
+            with contextlib.suppress(Compacted):
+                self._raw.tick()
+            self._applier.tick()
+            self._handover.tick(self._raw, is_hung=self._applier.is_hung)
             self._compactor.tick()
             self._reads.tick()
             self._expire_calls()
@@ -713,6 +711,7 @@ class Node:
         self._reads.fail_all(stopped)
         self._emit(None)
         self._changed.set()
+        self._replayed.set()
         self._wake.set()
 
 

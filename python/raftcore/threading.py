@@ -1,8 +1,8 @@
 """`raftcore.aio.Node` for threaded programs. Its event loop runs in a dedicated thread.
 
 Proposals, reads, membership changes and leadership transfers return a `concurrent.futures.Future`
-instead of a coroutine. `apply`, `restore` and `snapshot` are called in the node's thread, and must
-not wait for the node.
+instead of a coroutine. `apply`, `restore`, `snapshot` and the futures' callbacks are called in the
+node's thread, and must not wait for the node.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from concurrent.futures import Future
 from functools import partial
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, Self, TypeVar
+from weakref import WeakSet
 
 from . import (
     ConfChange,
@@ -167,7 +168,8 @@ class Node:
         self._calls = threading.Condition()
         self._is_closed = False
         self._pending: set[_Future[Any]] = set()
-        self._subscribers: set[SimpleQueue[aio.Event | None]] = set()
+        # The queues of the iterators from `events` that are still in use.
+        self._subscribers: WeakSet[SimpleQueue[aio.Event | None]] = WeakSet()
         self._has_last_event = False
         # The calls that are waiting for the node's thread to start them.
         self._queue: list[tuple[_Future[Any], Callable[[], Coroutine[Any, Any, Any]]]] = []
@@ -298,13 +300,9 @@ class Node:
         return self._iterate(queue)
 
     def _iterate(self, queue: SimpleQueue[aio.Event | None]) -> Iterator[aio.Event]:
-        try:
-            self._check_caller()
-            while (event := queue.get()) is not None:
-                yield event
-        finally:
-            with self._calls:
-                self._subscribers.discard(queue)
+        self._check_caller()
+        while (event := queue.get()) is not None:
+            yield event
 
     def compact(self, index: int, data: Buffer, keep: int = 0) -> Snapshot:
         """Store a snapshot of the state at `index`, and drop the log up to `index - keep`.
@@ -435,7 +433,7 @@ class Node:
     def _emit(self, event: aio.Event | None) -> None:
         with self._calls:
             self._has_last_event |= event is None
-            for queue in list(self._subscribers):
+            for queue in self._subscribers:
                 queue.put(event)
 
     async def _main(self, started: Future[None]) -> None:

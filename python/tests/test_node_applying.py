@@ -10,7 +10,8 @@ from test_bounded import single, ticks
 from test_transport_errors import until
 
 import raftcore as raft
-from raftcore import aio
+from raftcore import Message, aio
+from raftcore._core import applier
 
 # Long enough for a busy test machine.
 ELECTION_TICKS = 50
@@ -160,6 +161,66 @@ async def test_a_snapshot_from_the_leader_replaces_the_entries_that_wait_to_be_a
         assert [type(it) for it in results] == [int, raft.OutcomeUnknown, raft.OutcomeUnknown]
         await old.read_index()
         assert machine.log == words
+
+
+def restarted(entries, apply, **config):
+    """Return the only voter of a group, with these committed entries in its log."""
+    state = raft.HardState(1, 1, len(entries))
+    storage = raft.MemoryStorage(voters=[1], hard_state=state, entries=entries)
+    return aio.Node(raft.Config(id=1, **config), storage=storage, apply=apply, tick_seconds=TICK)
+
+
+@run
+async def test_waiting_for_a_leader_after_a_restart_includes_the_replay():
+    machine = Gated()
+    machine.gate.clear()
+    async with restarted([raft.Entry(1, 1, b"stored")], machine.apply) as node:
+        waiting = asyncio.ensure_future(node.wait_for_leader())
+        await until(lambda: node.is_leader)
+        await ticks(node, 2)
+        assert not waiting.done()
+        machine.gate.set()
+        assert (await waiting, machine.log) == (1, [b"stored"])
+
+
+@run
+async def test_ticks_do_not_fail_after_apply_has_compacted_entries_of_its_batch(caplog):
+    async def apply(entry):
+        node.compact(entry.index, b"")
+        await ticks(node, 25)
+
+    async with restarted([raft.Entry(1, 1, b"stored")], apply) as node:
+        await node.wait_for_leader()
+    assert "a tick failed" not in caplog.text
+
+
+@run
+async def test_a_change_that_a_received_snapshot_has_overtaken_causes_no_event(monkeypatch):
+    monkeypatch.setattr(applier, "_SLICE_TICKS", 1e6)
+    async with Members() as group:
+        leader, node, machine = group.leader, group.nodes[3], group.machines[3]
+        machine.gate.clear()
+        # Member 3 gets an entry and a change in one batch, and then misses what follows.
+        group.network.isolate(3)
+        await leader.propose(b"waits")
+        await leader.add_learner(4)
+        group.network.isolate()
+        await until(lambda: node.status().commit == leader.applied)
+        group.network.isolate(3)
+        await leader.remove(4)
+        leader.compact(leader.applied, b"waits")
+        step, snapshots, events = node.step, [], node.events()
+        event = asyncio.ensure_future(anext(events))
+        node.step = lambda data: (snapshots.append if Message.decode(data).snapshot else step)(data)
+        group.network.isolate()
+        await until(lambda: snapshots)
+        # `apply` returns after the core has taken the snapshot, but before the node's next Ready.
+        group.network.isolate(3)
+        await ticks(node, 2)
+        machine.gate.set()
+        step(snapshots[0])
+        assert isinstance(await event, aio.SnapshotRestored)
+        await events.aclose()
 
 
 @run

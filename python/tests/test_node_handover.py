@@ -1,4 +1,6 @@
-"""Tests that a leader whose disk is full transfers its leadership."""
+"""Tests that a leader whose disk is full, or whose callback hangs, transfers its leadership."""
+
+import asyncio
 
 import pytest
 from test_aio import run
@@ -7,6 +9,7 @@ from test_durable import run_on_small_disk
 from test_node_applying import ELECTION_TICKS, Members
 from test_transport_errors import until
 
+from raftcore._core import applier
 from raftcore._core.node_log import NodeLog
 
 FULL_LEADER = """
@@ -71,3 +74,16 @@ async def test_the_leadership_comes_to_rest_if_all_disks_are_full(full, caplog):
         full.update({1, 2, 3})
         await ticks(group.leader, 5 * ELECTION_TICKS)
         assert 2 <= caplog.text.count("the disk is almost full") <= 6
+
+
+@run
+async def test_a_leader_whose_apply_hangs_says_so_and_hands_over(monkeypatch, caplog):
+    monkeypatch.setattr(applier, "_HUNG_ELECTIONS", 1)
+    async with Members() as group:
+        group.machines[1].gate.clear()
+        hung = asyncio.ensure_future(group.leader.propose(b"x"))
+        await until(lambda: group.leader.leader in (2, 3))
+        assert await group.nodes[group.leader.leader].propose(b"y") == 2
+        assert caplog.text.count("node 1: `apply` has not returned") == 1
+        group.machines[1].gate.set()
+        assert await hung == 1

@@ -13,6 +13,7 @@ from test_transport_errors import until
 import raftcore as raft
 from raftcore import aio
 from raftcore import threading as raft_threading
+from raftcore._core.node_log import NodeLog
 
 WORDS = [b"%d" % n for n in range(25)]
 
@@ -126,24 +127,31 @@ async def test_a_failed_snapshot_is_logged_and_taken_again_later(fault, caplog):
 
 
 @run
-async def test_the_callback_can_write_a_large_state_as_a_file(tmp_path):
-    class Streamed(Counter):
-        def snapshot(self):
-            with storage.write_snapshot(node.applied) as file:
-                file.write(super().snapshot())
-            return file.snapshot.data
+async def test_large_entries_cause_a_snapshot_sooner():
+    async with with_snapshots(Counter(), snapshot_entries=100) as node:
+        await node.wait_for_leader()
+        for _ in range(40):
+            await node.propose(bytes(40_000))
+        assert node.storage.last_index() - node.storage.first_index() < 20
 
-        def restore(self, snapshot):
-            with storage.open_snapshot(snapshot) as file:
-                self.log = file.read().split(b",")
 
-    for start in (1, 2):
-        with raft.DurableStorage(tmp_path, voters=[1], reserve_bytes=0) as storage:
-            async with with_snapshots(machine := Streamed(), storage, snapshot_entries=2) as node:
-                await node.wait_for_leader()
-                await node.propose_many(WORDS)
-                await until(lambda: storage.snapshot().index == node.applied)
-        assert machine.log == WORDS * start
+@run
+async def test_the_pause_after_a_failed_snapshot_ends_when_the_disk_has_space(monkeypatch):
+    def snapshot():
+        if NodeLog.is_space_short:
+            failed.set()
+            raise OSError("no space")
+        return b""
+
+    failed = asyncio.Event()
+    async with with_snapshots(Counter(), snapshot=snapshot, snapshot_entries=10) as node:
+        await node.wait_for_leader()
+        await node.propose(b"x")
+        monkeypatch.setattr(NodeLog, "is_space_short", True)
+        await failed.wait()
+        monkeypatch.setattr(NodeLog, "is_space_short", False)
+        await node.propose_many(WORDS)
+        assert node.storage.snapshot().index == node.applied
 
 
 def test_a_thread_based_node_takes_snapshots():
@@ -183,6 +191,20 @@ async def test_compact_inside_apply_warns_once_unless_its_index_is_exact(is_exac
         await node.wait_for_leader()
         await node.propose_many([b"a", b"b"])
     assert caplog.text.count("a `snapshot` callback instead of calling `compact`") == (not is_exact)
+
+
+@run
+async def test_the_state_matches_the_applied_index_when_a_proposal_returns():
+    async def write(delay):
+        for _ in range(delay):
+            await asyncio.sleep(0)
+        await node.propose(b"x")
+        return node.applied - len(machine.log)
+
+    machine = Suspending()
+    async with single(machine.apply) as node:
+        await node.wait_for_leader()
+        assert set(await asyncio.gather(*(write(n // 3) for n in range(30)))) == {1}
 
 
 def test_compact_from_another_thread_warns_if_the_node_has_moved_on(caplog):

@@ -31,6 +31,9 @@ _log = logging.getLogger("raftcore")
 _SLICE_TICKS = 0.25
 _PAUSE_SECONDS = 0.001
 
+# A callback counts as hung after this many election timeouts.
+_HUNG_ELECTIONS = 20
+
 
 @dataclass(frozen=True, slots=True)
 class Callbacks:
@@ -65,6 +68,7 @@ class Applier:
         self._id = config.id
         self._slice_seconds = _SLICE_TICKS * tick_seconds
         self._election_seconds = config.election_timeout_ticks * tick_seconds
+        self._election_ticks = config.election_timeout_ticks
         self._callbacks = callbacks
         self._owner = owner
         self._compactor = compactor
@@ -73,6 +77,9 @@ class Applier:
         self._skips = False
         self._slice_end = 0.0
         self._warns_of_blocking = False
+        self._now = 0
+        # The name of the suspended callback, if any, and the tick at which it began.
+        self._suspended: tuple[str, int] | None = None
         # The index of the last entry that the state contains, and of the last one that is queued.
         self.applied = self.queued = config.applied
         # Whether `apply` is running or suspended. The state may then be ahead of `applied`.
@@ -95,10 +102,23 @@ class Applier:
         self.queued = snapshot.index
         self._queue.put_nowait(snapshot)
 
-    def check_snapshot(self) -> None:
-        """Take a snapshot if one is due, even if no entry is committed."""
-        if self._callbacks.snapshot is not None and self._queue.empty():
+    def tick(self) -> None:
+        """Count a tick. Report a callback that hangs, and check now and then whether a snapshot is
+        due, because a disk can fill up while no entry is committed."""
+        was_hung = self.is_hung
+        self._now += 1
+        if self._suspended is not None and self.is_hung and not was_hung:
+            text = "node %d: `%s` has not returned for %d election timeouts, and calls wait for it"
+            _log.warning(text, self._id, self._suspended[0], _HUNG_ELECTIONS)
+        is_check_due = self._now % self._election_ticks == 0 and self._queue.empty()
+        if is_check_due and self._callbacks.snapshot is not None:
             self._queue.put_nowait(None)
+
+    @property
+    def is_hung(self) -> bool:
+        """Whether a callback has been waiting for a very long time."""
+        limit_ticks = _HUNG_ELECTIONS * self._election_ticks
+        return self._suspended is not None and self._now - self._suspended[1] >= limit_ticks
 
     async def skip_queued(self) -> None:
         """Drop the queued entries, which a snapshot from the leader contains, and wait for the
@@ -125,6 +145,9 @@ class Applier:
             if (snapshot := self._callbacks.snapshot) is not None:
                 await self._snapshot_if_due(snapshot)
             self._queue.task_done()
+            if not self._queue.empty():
+                # Let the callers of this batch go on while no `apply` is suspended.
+                await asyncio.sleep(0)
 
     async def _apply(self, work: StorageApply) -> None:
         entries, results = work.entries, {}
@@ -133,11 +156,13 @@ class Applier:
                 await asyncio.sleep(_PAUSE_SECONDS)
                 self._slice_end = time.monotonic() + self._slice_seconds
             if self._skips:
-                entries = entries[: max(self.applied + 1 - entries[0].index, 0)]
                 break
             if (change := entry.conf_change()) is not None:
-                results[entry.index] = self._apply_change(entry, change)
-            elif entry.data and self._callbacks.apply is not None:
+                if (result := self._apply_change(entry, change)) is None:
+                    break
+                results[entry.index] = result
+            elif (data := entry.data) and self._callbacks.apply is not None:
+                self._compactor.note_payload(len(data))
                 self.is_in_apply = True
                 results[entry.index] = await self._call("apply", self._callbacks.apply, entry)
                 self.is_in_apply = False
@@ -145,12 +170,17 @@ class Applier:
         # Tell the core before the callers: it refuses a membership change until it knows that the
         # previous one is applied.
         self._owner.raw().storage_response(work.reply)
-        self._owner.on_applied(entries, results)
+        self._owner.on_applied(entries[: max(self.applied + 1 - entries[0].index, 0)], results)
 
-    def _apply_change(self, entry: Entry, change: ConfChange | ConfChangeV2) -> object:
+    def _apply_change(self, entry: Entry, change: ConfChange | ConfChangeV2) -> object | None:
+        """Apply a membership change. Return None if a snapshot from the leader has overtaken it."""
         raw = self._owner.raw()
         self._compactor.note_change(entry.index, raw.status().conf_state)
         applied = raw.apply_conf_change(entry)
+        if applied.overtaken and raw.status().first_index > entry.index:
+            # The core already has the snapshot's membership, and `skip_queued` is about to follow.
+            self._skips = True
+            return None
         self._owner.on_change(applied.conf_state, change, entry.index)
         return applied
 
@@ -167,7 +197,7 @@ class Applier:
             return
         try:
             data = await self._call("snapshot", snapshot)
-            await self._compactor.store(self.applied, memoryview(data), members)
+            await self._compactor.store(self.applied, data, members)
         except Exception:
             # Do not stop the node. The log still has the entries, and a fault of the callback would
             # stop all members at the same time.
@@ -187,4 +217,10 @@ class Applier:
                 name,
                 seconds,
             )
-        return await result if isawaitable(result) else result
+        if not isawaitable(result):
+            return result
+        self._suspended = name, self._now
+        try:
+            return await result
+        finally:
+            self._suspended = None

@@ -20,8 +20,11 @@ if TYPE_CHECKING:
 _log = logging.getLogger("raftcore")
 
 # After a snapshot that failed, or that left the disk full, the next one waits for this many
-# election timeouts.
+# election timeouts, or until the disk's state changes.
 _PAUSE_ELECTIONS = 10
+
+# For `snapshot_entries`, an entry counts once more for each time that it has this size.
+_ENTRY_BYTES = 4096
 
 
 class Compactor:
@@ -35,10 +38,13 @@ class Compactor:
         self._thread = ThreadPoolExecutor(1, f"raftcore-{config.id}-snapshots")
         self._call: Future[None] | None = None
         self._paused_ticks = 0
+        self._was_space_short = False
         self._has_warned = False
         # The index and the members of the stored snapshot.
         self._index = 0
         self._members: set[int] = set()
+        # What the large entries since that snapshot count in addition to their number.
+        self._extra_entries = 0
         # `_started_at` is the applied index at startup. `_changes` holds a pair for each later
         # membership change: (its log index, the previous membership).
         self._started_at = 0
@@ -53,7 +59,12 @@ class Compactor:
         """Record that a snapshot was stored."""
         self._index = index
         self._members = _ids(members)
+        self._extra_entries = 0
         self._changes = [change for change in self._changes if change[0] > index]
+
+    def note_payload(self, size: int) -> None:
+        """Record the size of an applied payload."""
+        self._extra_entries += size // _ENTRY_BYTES
 
     def note_change(self, index: int, before: ConfState) -> None:
         """Record `before`, the membership in effect before the change at `index`. It is needed if a
@@ -64,18 +75,21 @@ class Compactor:
 
     def members_if_due(self, raw: RawNode, applied: int) -> ConfState | None:
         """Return the membership for a snapshot at `applied`, or None if no snapshot is due."""
+        is_space_short = self._log.is_space_short
+        if is_space_short != self._was_space_short:
+            self._paused_ticks = 0
         if self._paused_ticks > 0 or applied <= self._index:
             return None
         present = _membership(raw, applied)
         if present.overtaken or not present.conf_state.voters:
             # The node does not know the membership at `applied`.
             return None
-        has_grown = applied - self._index >= self._snapshot_entries
+        has_grown = applied - self._index + self._extra_entries >= self._snapshot_entries
         # A new member needs a snapshot once the log is compacted, and ignores one that does not
         # list it. Every member takes that snapshot, because any of them can become the leader.
         lacks_member = not _ids(present.conf_state) <= self._members
         is_needed = lacks_member and self._log.read.first_index() > 1
-        return present.conf_state if has_grown or is_needed or self._log.is_space_short else None
+        return present.conf_state if has_grown or is_needed or is_space_short else None
 
     async def store(self, index: int, data: Buffer, members: ConfState) -> None:
         """Store a snapshot, and drop the entries that it covers, except for the latest ones. Those
@@ -86,8 +100,8 @@ class Compactor:
             # The application may have stored a snapshot at this index itself.
             with contextlib.suppress(SnapshotOutOfDate):
                 storage.create_snapshot(index, data, members)
-            kept = 0 if self._log.is_space_short else self._snapshot_entries // 2
-            self._drop_entries(index - kept)
+            kept = min(self._snapshot_entries, index + 1 - storage.first_index()) // 2
+            self._drop_entries(index if self._log.is_space_short else index - kept)
             if isinstance(storage, DurableStorage):
                 storage.folder.sync()
 
@@ -102,6 +116,7 @@ class Compactor:
 
     def pause(self) -> None:
         """Take no snapshot for a while."""
+        self._was_space_short = self._log.is_space_short
         self._paused_ticks = _PAUSE_ELECTIONS * self._config.election_timeout_ticks
 
     def tick(self) -> None:

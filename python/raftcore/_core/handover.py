@@ -1,7 +1,7 @@
-"""Makes a leader whose disk is full transfer its leadership.
+"""Makes a leader transfer its leadership if its disk is full or a callback hangs.
 
-Such a leader refuses proposals, while its heartbeats keep the others from electing a new one. It
-cannot know whose disk has space, so it tries each voter once. If all disks are full, the leadership
+Such a leader completes no proposal, while its heartbeats keep the others from electing a new one.
+It cannot know which member is healthy, so it tries each voter once. If none is, the leadership
 therefore comes to rest.
 """
 
@@ -33,14 +33,14 @@ class Handover:
         self._tried: set[int] = set()
         self._ticks_since_attempt = 0
 
-    def tick(self, raw: RawNode) -> None:
+    def tick(self, raw: RawNode, *, is_hung: bool) -> None:
         """Count a tick, and begin a transfer if one is due."""
         is_leader = raw.soft_state().role is Role.LEADER
         self._ticks_since_attempt += 1
         elections = _LEADER_ELECTIONS if is_leader else _FOLLOWER_ELECTIONS
         if self._ticks_since_attempt >= elections * self._config.election_timeout_ticks:
             self._tried.clear()
-        if not is_leader or not self._log.is_space_short:
+        if not is_leader or not (is_hung or self._log.is_space_short):
             return
         status = raw.status()
         untried = set(status.conf_state.voters) - self._tried - {status.id}
@@ -48,7 +48,8 @@ class Handover:
         if status.transferring_to is not None or not peers:
             return
         to = max(peers, key=lambda peer: (peer.match_index, peer.recent_active)).id
-        _log.warning("node %d: the disk is almost full: asking node %d to lead", status.id, to)
+        reason = "a callback hangs" if is_hung else "the disk is almost full"
+        _log.warning("node %d: %s: asking node %d to lead", status.id, reason, to)
         self._tried.add(to)
         self._ticks_since_attempt = 0
         raw.transfer_leader(to)

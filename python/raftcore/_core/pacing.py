@@ -1,0 +1,41 @@
+"""Keeps the log of a follower from outrunning a slow `apply`.
+
+While committed entries do not fit into the applier's queue, the node acknowledges no new ones. The
+leader then sends at most `Config.max_inflight_messages` further appends. Heartbeats and votes are
+answered as usual.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from .._enums import MessageKind
+
+if TYPE_CHECKING:
+    from .._raftcore import Message, Ready
+
+
+class Pacing:
+    """Holds back the append responses of one node. The latest one stands for all earlier ones."""
+
+    def __init__(self) -> None:
+        self._commit = 0
+        self._held: Message | None = None
+
+    def select(self, messages: list[Message], ready: Ready, queued: int) -> list[Message]:
+        """Return what to send in place of `messages`, which have waited for the write of `ready`.
+        `queued` is the last index that the applier has received."""
+        # Compare with the previous commit index, because the core hands out only stored entries.
+        is_behind = queued < self._commit
+        if (hard_state := ready.hard_state) is not None:
+            self._commit = hard_state.commit
+        if not is_behind:
+            held, self._held = self._held, None
+            return messages if held is None else [held, *messages]
+        others = []
+        for message in messages:
+            if message.kind is MessageKind.APPEND_RESPONSE:
+                self._held = message
+            else:
+                others.append(message)
+        return others
