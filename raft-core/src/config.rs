@@ -66,7 +66,8 @@ pub struct Config {
     /// the log, up to `applied`. With `None`, the node uses the snapshot's index if the stored
     /// membership came from a snapshot. Otherwise the stored membership must be the result of all
     /// changes in the log up to `applied`, or up to a later committed entry. If it is not, the node
-    /// refuses to start. Default `None`.
+    /// refuses to start. Changes that the snapshot covers do not count if the stored membership
+    /// follows from the snapshot's. Default `None`.
     pub membership_index: Option<Index>,
     /// Whether the node sends its storage work as messages to the application's append thread and
     /// apply thread. If off, the application does that work for each Ready and then calls

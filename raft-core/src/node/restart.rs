@@ -30,7 +30,8 @@ pub(super) struct Start {
 /// the log. If the index is unknown, the stored membership must include every applied change, and
 /// may include further committed ones. A missing applied change is an error, because it is
 /// ambiguous: either the stored membership is outdated, or the application vetoed the change. A
-/// wrong guess could split the group.
+/// wrong guess could split the group. The snapshot settles that question for the changes that it
+/// covers, because it records their result.
 pub(super) fn membership_at_applied<S: Storage>(
     config: &Settings,
     stored: Membership,
@@ -53,40 +54,99 @@ pub(super) fn membership_at_applied<S: Storage>(
         let changes = Changes::read(log, base, applied.max(index))?;
         return Ok(changes.replay(config.id, founding, stored, index, applied));
     }
-    if let Some(index) = index {
-        let changes = Changes::read(log, index, applied)?;
+    if let Some(mut index) = index {
+        let mut changes = Changes::read(log, index, applied)?;
+        // The stored membership may be valid at a later index too, such as that of a snapshot. The
+        // changes up to there are part of it, or were vetoed.
+        if !changes.entries.is_empty() {
+            index = index_in_log(&stored, log)?.map_or(index, |later| later.max(index));
+            changes = Changes::read(log, index, applied)?;
+        }
         return Ok(changes.replay(config.id, founding, stored, index, applied));
     }
-    let changes = Changes::read(log, base, applied)?;
-    if stored.reflects(&changes.changes) {
-        let (index, stored_index) = (applied, applied);
-        // The stored membership looks like the result of the applied changes, but could still
-        // predate them: `reflects` ignores that nodes skip a change that removes the last voter.
-        // Replay the changes to find out. If a skipped removal leads to a different membership,
-        // start anyway, but warn.
-        let is_unsure = stored.keeps_last_voter_in(&changes.changes);
-        let warning = is_unsure.then_some(Event::MembershipAssumed { index });
-        return Ok(Start { membership: stored, index, stored_index, warning });
+    let mut found = Dating::by_changes_after(base, &stored, log)?;
+    if !matches!(found, Some(Dating::Fits(_)))
+        && let Some((snapshot, index)) = follows_from_snapshot(&stored, log)?
+    {
+        // Leave out the changes that the snapshot covers, as if they were compacted. They can still
+        // show that the stored membership is newer than the applied index.
+        let without = Dating::by_changes_after(snapshot, &stored, log)?;
+        found = if index > applied.max(snapshot) { found.or(without) } else { without.or(found) };
     }
-    // Consider only committed changes: an uncommitted one may still be overwritten.
-    let committed = Changes::read(log, base, log.committed())?;
-    let index = committed
-        .last_with_result(&stored, changes.changes.len())
-        .ok_or(ConfigError::MembershipOutdated { applied })?
-        .max(applied);
-    let warning = Some(Event::MembershipAssumed { index });
+    let (index, warning) = match found.ok_or(ConfigError::MembershipOutdated { applied })? {
+        Dating::Fits(index) => (index, None),
+        Dating::Assumed(index) => (index, Some(Event::MembershipAssumed { index })),
+    };
     Ok(Start { membership: stored, index, stored_index: index, warning })
+}
+
+/// The index at which a stored membership is valid, as far as the log's changes show.
+enum Dating {
+    /// The membership is the result of the applied changes.
+    Fits(Index),
+    /// The membership fits only if a change was skipped, or if it is newer than the applied index.
+    Assumed(Index),
+}
+
+impl Dating {
+    /// Compares `stored` with the changes that follow the index `after`. Returns `None` if `stored`
+    /// may be outdated.
+    fn by_changes_after<S: Storage>(
+        after: Index,
+        stored: &Membership,
+        log: &mut Log<S>,
+    ) -> Result<Option<Self>, Error> {
+        let applied = log.applied().max(after);
+        let changes = Changes::read(log, after, applied)?.changes;
+        if stored.reflects(&changes) {
+            // The stored membership looks like the result of the applied changes, but could still
+            // predate them: `reflects` ignores that nodes skip a change that removes the last
+            // voter. Replay the changes to find out. If a skipped removal leads to a different
+            // membership, start anyway, but warn.
+            let is_unsure = stored.keeps_last_voter_in(&changes);
+            return Ok(Some(if is_unsure { Self::Assumed(applied) } else { Self::Fits(applied) }));
+        }
+        // Consider only committed changes: an uncommitted one may still be overwritten.
+        let committed = Changes::read(log, after, log.committed())?;
+        let index = committed.last_with_result(stored, changes.len());
+        Ok(index.map(|index| Self::Assumed(index.max(applied))))
+    }
+}
+
+/// The index and the membership of the stored snapshot, if the log continues from that snapshot.
+/// Reading a snapshot can be expensive, so a start reads it only if nothing else settles the
+/// membership.
+fn snapshot_membership<S: Storage>(log: &Log<S>) -> Option<(Index, Membership)> {
+    let snapshot = log.storage.snapshot().ok().filter(|snapshot| !snapshot.is_empty())?;
+    let membership = Membership::from_conf_state(&snapshot.conf_state).ok()?;
+    let is_in_log = (log.base()..=log.last_index()).contains(&snapshot.index());
+    // The snapshot of a joining node may have no members, and so says nothing about them.
+    (is_in_log && !membership.is_empty()).then(|| (snapshot.index(), membership))
+}
+
+/// Replays the committed changes after the snapshot on the snapshot's membership. If the result is
+/// `stored`, at the applied index or later, returns the snapshot's index and the first such index.
+fn follows_from_snapshot<S: Storage>(
+    stored: &Membership,
+    log: &mut Log<S>,
+) -> Result<Option<(Index, Index)>, Error> {
+    let Some((at, mut membership)) = snapshot_membership(log) else { return Ok(None) };
+    let mut index = at.max(log.applied());
+    for entry in log.conf_changes(at, log.committed())? {
+        if entry.index > index && membership == *stored {
+            break;
+        }
+        index = index.max(entry.index);
+        membership = membership.after_entry(&entry);
+    }
+    Ok((membership == *stored).then_some((at, index)))
 }
 
 /// Asks the storage at which log index the membership `stored` is valid. If the storage does not
 /// know, uses the snapshot's index, provided that the snapshot has the same membership. Returns
 /// `None` if no index is found, or if the index is outside the log.
 fn index_in_log<S: Storage>(stored: &Membership, log: &Log<S>) -> Result<Option<Index>, Error> {
-    let of_snapshot = || {
-        let snapshot = log.storage.snapshot().ok()?;
-        let members = Membership::from_conf_state(&snapshot.conf_state).ok()?;
-        (members == *stored).then(|| snapshot.index())
-    };
+    let of_snapshot = || snapshot_membership(log).filter(|it| it.1 == *stored).map(|it| it.0);
     let index = log.storage.membership_index()?.or_else(of_snapshot);
     Ok(index.filter(|index| (log.base()..=log.last_index()).contains(index)))
 }

@@ -223,6 +223,50 @@ fn restarted_node_has_the_same_membership_as_a_node_that_never_stopped() {
     assert!(started > 500 && refused > 500, "{started} started, {refused} refused");
 }
 
+#[test]
+fn node_restarts_from_its_snapshot_whatever_entries_it_has_kept() {
+    for seed in 1..=300 {
+        let mut random = Rng::with_seed(seed);
+        let history = History::new(&mut random, true, seed % 2 == 0);
+        let at = random.usize(1..=history.log.len());
+        let later = random.usize(at..=history.log.len());
+        let base = random.usize(..=at);
+        let mut storage = history.storage(base.min(at - 1), base.min(at - 1));
+        storage.create_snapshot(Index(at as u64), Some(history.members[at].clone()), "").unwrap();
+        if base == at {
+            storage.compact(Index(at as u64)).unwrap();
+        }
+        // A veto after the snapshot needs `membership_index`, with or without kept entries.
+        for applied in [at, later].into_iter().filter(|it| !history.has_rejected(at, *it)) {
+            let mut beside = storage.clone();
+            beside.set_conf_state(history.members[applied].clone());
+            let mut again = storage.clone();
+            again.set_conf_state(history.members[at].clone());
+            let older = Some(random.usize(..=at));
+            let cases = [
+                (&storage, None),
+                (&storage, older),
+                (&again, older),
+                (&beside, None),
+                (&beside, Some(applied)),
+            ];
+            for (case, (storage, index)) in cases.into_iter().enumerate() {
+                let mut config = plain_config(1);
+                config.applied = Index(applied as u64);
+                config.membership_index = index.map(|index| Index(index as u64));
+                let what = format!("seed {seed}, case {case}");
+                if !history.check(&what, &config, storage.clone(), at) {
+                    // Skipped changes after the snapshot can leave a membership ambiguous.
+                    let mut compacted = storage.clone();
+                    compacted.compact(Index(at as u64)).ok();
+                    let starts = history.check(&what, &config, compacted, at);
+                    assert!(applied > at && !starts, "{what}: refused");
+                }
+            }
+        }
+    }
+}
+
 /// Restarts a node whose whole log is committed. Its applied index is `applied`, its stored
 /// membership is the one at index `stored`, and `membership_index` is unset. Returns `None` if the
 /// node refuses to start. Otherwise applies the remaining entries, and returns the final membership
@@ -392,6 +436,47 @@ fn restart_with_an_outdated_membership_is_refused_while_a_removal_is_uncommitted
     let refused = start(stored(&[1], &["v2", "r2"], 1), 1).unwrap_err();
     assert_eq!(refused, ConfigError::MembershipOutdated { applied: Index(1) }.into());
     assert!(start(stored(&[1], &["v2", "r2"], 2), 1).is_ok());
+}
+
+/// Creates a storage with the committed `changes`, and a snapshot of the voters 1 and 3 at index 2.
+/// All entries are kept. The voters `members` are stored after the snapshot.
+fn beside_snapshot(members: &[u64], changes: &[&str]) -> MemoryStorage {
+    let mut storage = stored(&[1], changes, changes.len() as u64);
+    storage.create_snapshot(Index(2), Some(voters(&[1, 3])), "").unwrap();
+    storage.set_conf_state(voters(members));
+    storage
+}
+
+#[test]
+fn vetoed_or_skipped_change_before_the_snapshot_causes_no_warning() {
+    for first in ["v2", "r1", "leave", "v2 v4"] {
+        let mut node = start(beside_snapshot(&[1, 3], &[first, "v3", "r2"]), 2).unwrap();
+        assert_eq!(node.status().membership.to_conf_state(), voters(&[1, 3]), "{first}");
+        assert_eq!(warnings(&mut node), [""; 0], "{first}");
+    }
+}
+
+#[test]
+fn membership_stored_after_the_snapshot_is_accepted_despite_an_earlier_veto() {
+    let changes = ["v2", "v3", "v4", "v5", "v6"];
+    let mut node = start(beside_snapshot(&[1, 3, 4, 5], &changes), 2).unwrap();
+    apply_committed(&mut node);
+    assert_eq!(node.status().membership.to_conf_state(), voters(&[1, 3, 4, 5, 6]));
+}
+
+#[test]
+fn kept_entries_still_show_that_a_membership_is_newer_than_the_snapshot() {
+    let mut node = start(beside_snapshot(&[1], &["u1", "v3", "r3"]), 2).unwrap();
+    assert!(warnings(&mut node)[0].contains("current as of index 3:"));
+}
+
+#[test]
+fn snapshot_does_not_excuse_an_outdated_membership() {
+    let cases: [(&[u64], u64); 3] = [(&[1], 2), (&[1, 4], 3), (&[1, 3], 3)];
+    for (members, applied) in cases {
+        let refused = start(beside_snapshot(members, &["v2", "v3", "v4"]), applied).unwrap_err();
+        assert_eq!(refused, ConfigError::MembershipOutdated { applied: Index(applied) }.into());
+    }
 }
 
 #[test]

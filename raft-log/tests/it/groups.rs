@@ -104,6 +104,31 @@ fn a_restarted_node_knows_the_members_of_its_last_applied_entry() {
 }
 
 #[test]
+fn a_node_restarts_from_its_snapshot_without_a_kept_change_that_was_vetoed() {
+    for (base, index) in [(0, None), (0, Some(0)), (1, Some(1)), (1, Some(3)), (3, Some(1))] {
+        let disk = SimDisk::new(1);
+        let storage = group(&disk);
+        let (_, members) = storage.initial_state().unwrap();
+        let vetoed = ConfChange { kind: ConfChangeKind::AddVoter, node: 9, ..<_>::default() };
+        let (kind, data) = encode_conf_change(&vetoed.into());
+        let mut log = ready([]);
+        let change = Entry { kind, ..entry(1, 2, data) };
+        log.entries = vec![entry(1, 1, ""), change, entry(1, 3, ""), entry(1, 4, "")].into();
+        storage.persist(&log).unwrap();
+        storage.create_snapshot(Index(3), Some(members.clone()), "").unwrap();
+        if base > 0 {
+            storage.compact(Index(base)).unwrap();
+        }
+        for applied in [3, 4] {
+            let mut config = Config::new(1, 1);
+            (config.applied, config.membership_index) = (Index(applied), index.map(Index));
+            let started = Node::new(&config, storage.clone()).unwrap().status().membership;
+            assert_eq!(started.to_conf_state(), members, "{base} {index:?} {applied}");
+        }
+    }
+}
+
+#[test]
 fn appended_entries_replace_the_tail_and_gaps_are_rejected() {
     let storage = group(&SimDisk::new(1));
     storage.persist(&ready((1..=6).map(|index| (1, index)))).unwrap();
