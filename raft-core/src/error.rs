@@ -52,13 +52,13 @@ pub enum Refusal {
     #[error("{} is local to a node and must not be sent to a peer", .0.wire_name())]
     LocalKind(MessageKind),
     /// A response from a node that is not a member.
-    #[error("response from node {0}, which is not a member")]
+    #[error("response from node {}, which is not a member", .0.get())]
     NotAMember(NodeId),
     /// A message that claims to come from the receiver itself.
     #[error("{} has this node's own id as its sender", .0.wire_name())]
     FromSelf(MessageKind),
     /// A message addressed to another node.
-    #[error("the message is addressed to another node ({to})")]
+    #[error("the message is addressed to another node ({})", .to.get())]
     Misaddressed {
         /// The id that the message is addressed to.
         to: NodeId,
@@ -304,7 +304,7 @@ pub enum DropReason {
     #[error("no leader is known")]
     NoLeader,
     /// A leadership transfer is in progress.
-    #[error("leadership is being transferred to {to}")]
+    #[error("leadership is being transferred to {}", .to.get())]
     Transferring {
         /// The target of the transfer.
         to: NodeId,
@@ -322,7 +322,7 @@ pub enum DropReason {
     #[error("this node is no longer a member")]
     NotAMember,
     /// This node is not the leader, and `Config::forward_proposals` is off.
-    #[error("forwarding is disabled; the leader is {leader}")]
+    #[error("forwarding is disabled; the leader is {}", .leader.get())]
     ForwardingDisabled {
         /// The current leader.
         leader: NodeId,

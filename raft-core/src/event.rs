@@ -1,5 +1,6 @@
 //! Events that a node reports to its observer. An application can match on an event, or log its
-//! `Display` form. Events never affect the protocol.
+//! `Display` form. Events never affect the protocol. Their texts have node ids in decimal, so they
+//! do not use the hexadecimal `Display` forms of `NodeId` and `Membership`.
 
 use std::fmt;
 
@@ -227,7 +228,7 @@ impl Event {
         }
         let made = Membership::from_conf_state(made).ok()?;
         let is_changed = Membership::from_conf_state(stored).is_ok_and(|stored| stored != made);
-        is_changed.then(|| Self::SnapshotMembershipFromLog { index, membership: made.to_string() })
+        is_changed.then(|| Self::SnapshotMembershipFromLog { index, membership: made.to_decimal() })
     }
 
     /// The severity of the event.
@@ -266,7 +267,7 @@ impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::BecameFollower { term, leader: Some(leader) } => {
-                write!(f, "became follower of node {leader} in term {term}")
+                write!(f, "became follower of node {} in term {term}", leader.get())
             }
             Self::BecameFollower { term, leader: None } => {
                 write!(f, "became follower in term {term}")
@@ -276,9 +277,10 @@ impl fmt::Display for Event {
             Self::BecameLeader { term } => write!(f, "became leader in term {term}"),
             Self::Voted { candidate, term, granted, pre_vote } => write!(
                 f,
-                "{} the {} request of node {candidate} in term {term}",
+                "{} the {} request of node {} in term {term}",
                 if *granted { "granted" } else { "rejected" },
                 if *pre_vote { "pre-vote" } else { "vote" },
+                candidate.get(),
             ),
             Self::CannotCampaign { why } => write!(f, "cannot campaign: {why}"),
             Self::QuorumLost { term } => {
@@ -288,7 +290,7 @@ impl fmt::Display for Event {
                 write!(f, "storage writes are stalled: giving up leadership in term {term}")
             }
             Self::MessageRefused { from, kind, refusal } => {
-                write!(f, "refused {} from {from}: {refusal}", kind.wire_name())
+                write!(f, "refused {} from {}: {refusal}", kind.wire_name(), from.get())
             }
             Self::ProposalDropped(reason) => write!(f, "dropped a proposal: {reason}"),
             Self::ConfChangeReplaced(reason) => {
@@ -303,13 +305,17 @@ impl fmt::Display for Event {
             }
             Self::SnapshotWithoutThisNode(at) => write_snapshot_ignored(f, *at),
             Self::SnapshotSent { to, at } => {
-                write!(f, "sent the snapshot at {} to node {to}", describe_position(*at))
+                write!(f, "sent the snapshot at {} to node {}", describe_position(*at), to.get())
             }
-            Self::SnapshotMissing { to } => write_snapshot_missing(f, *to),
-            Self::SendSkipped { to, error } => write!(f, "skipped a message to node {to}: {error}"),
-            Self::TransferStarted { to } => write!(f, "transferring leadership to node {to}"),
+            Self::SnapshotMissing { to } => write_snapshot_missing(f, to.get()),
+            Self::SendSkipped { to, error } => {
+                write!(f, "skipped a message to node {}: {error}", to.get())
+            }
+            Self::TransferStarted { to } => {
+                write!(f, "transferring leadership to node {}", to.get())
+            }
             Self::TransferAborted { to } => {
-                write!(f, "aborted the leadership transfer to node {to}")
+                write!(f, "aborted the leadership transfer to node {}", to.get())
             }
             Self::CommitBeyondLog { commit, last } => write_beyond_log(f, *commit, *last),
             Self::MembershipFromLog { indexes, membership } => {
@@ -323,7 +329,7 @@ impl fmt::Display for Event {
             ),
             Self::SnapshotMembershipTooNew { index, change } => write_too_new(f, *index, *change),
             Self::MembershipAssumed { index } => write_assumed(f, *index),
-            Self::LogLacksFounders { to } => write_lacks_founders(f, *to),
+            Self::LogLacksFounders { to } => write_lacks_founders(f, to.get()),
             Self::MembershipUnknown => f.write_str(MEMBERSHIP_UNKNOWN),
             Self::MembershipDiffers { index, own, leaders } => {
                 write_difference(f, *index, own, leaders)
@@ -416,7 +422,7 @@ fn write_difference(
     )
 }
 
-fn write_snapshot_missing(f: &mut fmt::Formatter<'_>, to: NodeId) -> fmt::Result {
+fn write_snapshot_missing(f: &mut fmt::Formatter<'_>, to: u64) -> fmt::Result {
     write!(
         f,
         "node {to} needs a snapshot, but the storage has none that this member can use: create a \
@@ -424,7 +430,7 @@ fn write_snapshot_missing(f: &mut fmt::Formatter<'_>, to: NodeId) -> fmt::Result
     )
 }
 
-fn write_lacks_founders(f: &mut fmt::Formatter<'_>, to: NodeId) -> fmt::Result {
+fn write_lacks_founders(f: &mut fmt::Formatter<'_>, to: u64) -> fmt::Result {
     write!(
         f,
         "the log sent to node {to} does not list the founders (the initial members): make sure \

@@ -49,7 +49,8 @@ impl NodeId {
     }
 }
 
-/// Displays in hexadecimal, as etcd's raft does.
+/// Displays in hexadecimal, as etcd's raft does. Events and errors have decimal ids instead: use
+/// [`get`](Self::get) to match them.
 impl fmt::Display for NodeId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:x}", self.0)

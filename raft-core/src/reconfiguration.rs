@@ -77,7 +77,7 @@ impl<S: Storage> Raft<S> {
         let prior = prior_membership::read(entry).filter(|_| self.core.log.is_recent(entry.index));
         let leaders = prior.map(|prior| prior.apply_or_skip(change).0);
         if let Some(leaders) = leaders.filter(|leaders| leaders != own) {
-            let (index, own, leaders) = (entry.index, own.to_string(), leaders.to_string());
+            let (index, own, leaders) = (entry.index, own.to_decimal(), leaders.to_decimal());
             self.core.emit(|| Event::MembershipDiffers { index, own, leaders });
         }
     }
@@ -129,7 +129,7 @@ impl<S: Storage> Raft<S> {
     /// entries. New members get an append without waiting for a heartbeat.
     pub(crate) fn switch_to(&mut self, membership: Membership) {
         let core = &mut self.core;
-        core.emit(|| Event::MembershipChanged { membership: membership.to_string() });
+        core.emit(|| Event::MembershipChanged { membership: membership.to_decimal() });
         core.membership = membership;
         let Role::Leader(leader) = &mut self.role else { return };
         leader.reconcile(&core.membership, core.log.last_index());

@@ -151,26 +151,33 @@ impl Membership {
     pub fn vote_result(&self, vote: impl Fn(NodeId) -> Option<bool>) -> VoteResult {
         joint::vote_result(self.voters(), self.voters_outgoing(), vote)
     }
+
+    /// The `Display` form with decimal ids, for events.
+    pub(crate) fn to_decimal(&self) -> String {
+        self.to_text(|id| id.get().to_string())
+    }
+
+    fn to_text(&self, name: fn(&NodeId) -> String) -> String {
+        let list = |ids: &[NodeId]| ids.iter().map(name).collect::<Vec<_>>().join(" ");
+        let mut parts = vec![format!("voters=({})", list(self.voters()))];
+        for (label, ids) in [
+            ("&&", self.voters_outgoing()),
+            (" learners=", self.learners()),
+            (" learners_next=", self.learners_next()),
+        ] {
+            if !ids.is_empty() {
+                parts.push(format!("{label}({})", list(ids)));
+            }
+        }
+        parts.concat() + if self.auto_leave() { " autoleave" } else { "" }
+    }
 }
 
 /// Displays as `voters=(1 2 3)&&(1) learners=(3) learners_next=(4) autoleave`. Empty parts are
-/// omitted, and ids are hexadecimal.
+/// omitted, and ids are hexadecimal, as in the scenarios. Events have decimal ids.
 impl fmt::Display for Membership {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "voters={}", Listed(self.voters()))?;
-        if self.is_joint() {
-            write!(f, "&&{}", Listed(self.voters_outgoing()))?;
-        }
-        if !self.learners().is_empty() {
-            write!(f, " learners={}", Listed(self.learners()))?;
-        }
-        if !self.learners_next().is_empty() {
-            write!(f, " learners_next={}", Listed(self.learners_next()))?;
-        }
-        if self.auto_leave() {
-            f.write_str(" autoleave")?;
-        }
-        Ok(())
+        f.write_str(&self.to_text(NodeId::to_string))
     }
 }
 
@@ -197,20 +204,6 @@ impl Iterator for Merged<'_> {
             }
         }
         Some(least)
-    }
-}
-
-/// Displays ids as `(1 2 3)`.
-struct Listed<'a>(&'a [NodeId]);
-
-impl fmt::Display for Listed<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("(")?;
-        for (at, id) in self.0.iter().enumerate() {
-            let gap = if at == 0 { "" } else { " " };
-            write!(f, "{gap}{id}")?;
-        }
-        f.write_str(")")
     }
 }
 

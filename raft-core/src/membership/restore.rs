@@ -17,25 +17,25 @@ pub enum ConfStateError {
     #[error("member id {0} is zero or reserved")]
     BadId(u64),
     /// A list contains a member twice.
-    #[error("member {0} is listed twice")]
+    #[error("member {} is listed twice", .0.get())]
     NamedTwice(NodeId),
     /// `auto_leave` is set, but the configuration is not joint.
     #[error("auto_leave is set, but the configuration is not joint")]
     AutoLeaveNotJoint,
     /// `learners_next` is not empty, but the configuration is not joint.
-    #[error("member {0} is in learners_next, but the configuration is not joint")]
+    #[error("member {} is in learners_next, but the configuration is not joint", .0.get())]
     NextLearnerNotJoint(NodeId),
     /// A member of `learners_next` is not an outgoing voter.
-    #[error("member {0} is in learners_next, but is not an outgoing voter")]
+    #[error("member {} is in learners_next, but is not an outgoing voter", .0.get())]
     NextLearnerNotOutgoing(NodeId),
     /// A member of `learners_next` is also an incoming voter.
-    #[error("member {0} is in both learners_next and voters")]
+    #[error("member {} is in both learners_next and voters", .0.get())]
     NextLearnerIsVoter(NodeId),
     /// A member of `learners_next` is already a learner.
-    #[error("member {0} is in both learners_next and learners")]
+    #[error("member {} is in both learners_next and learners", .0.get())]
     NextLearnerIsLearner(NodeId),
     /// A learner is also an incoming or outgoing voter.
-    #[error("member {0} is both a learner and a voter")]
+    #[error("member {} is both a learner and a voter", .0.get())]
     LearnerIsVoter(NodeId),
 }
 

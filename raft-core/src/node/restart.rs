@@ -194,7 +194,7 @@ impl Changes {
             }
         }
         let warning = (!indexes.is_empty())
-            .then(|| Event::MembershipFromLog { indexes, membership: membership.to_string() });
+            .then(|| Event::MembershipFromLog { indexes, membership: membership.to_decimal() });
         Start { membership, index: stored_index.max(applied), stored_index, warning }
     }
 

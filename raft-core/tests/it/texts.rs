@@ -1,15 +1,17 @@
 //! Checks the texts of errors and events, which users must understand without reading the source
-//! code.
+//! code. Node ids are above 9, so that a hexadecimal id would show.
 
 use std::error::Error as _;
+use std::sync::mpsc::channel;
 
 use raftcore::membership::{ChangeError, ConfStateError};
 use raftcore::{
     BadConfChange, ConfigError, DecodeError, DropReason, Error, Event, Fault, Index, Level,
-    MessageKind, Misuse, Position, Refusal, RefusalKind, ReplaceReason, StorageError, Term,
+    MessageKind, Misuse, Position, Refusal, RefusalKind, ReplaceReason, Storage, StorageError,
+    Term,
 };
 
-use crate::support::id;
+use crate::support::{Group, Member, id, one};
 
 const AT: Position = Position { term: Term(2), index: Index(7) };
 
@@ -30,9 +32,9 @@ fn each_refusal_has_its_message() {
             Refusal::LocalKind(storage),
             "MsgStorageAppend is local to a node and must not be sent to a peer",
         ),
-        (Refusal::NotAMember(id(4)), "response from node 4, which is not a member"),
+        (Refusal::NotAMember(id(14)), "response from node 14, which is not a member"),
         (Refusal::FromSelf(heartbeat), "MsgHeartbeat has this node's own id as its sender"),
-        (Refusal::Misaddressed { to: id(4) }, "the message is addressed to another node (4)"),
+        (Refusal::Misaddressed { to: id(14) }, "the message is addressed to another node (14)"),
         (Refusal::MissingTerm(heartbeat), "MsgHeartbeat must have a term"),
         (
             Refusal::UnexpectedTerm { kind: MessageKind::Propose, term: Term(3) },
@@ -125,15 +127,15 @@ fn each_drop_reason_has_its_message() {
         "dropped",
         [
             (DropReason::NoLeader, "no leader is known"),
-            (DropReason::Transferring { to: id(2) }, "leadership is being transferred to 2"),
+            (DropReason::Transferring { to: id(12) }, "leadership is being transferred to 12"),
             (
                 DropReason::TooMuchUncommitted { waiting: 10, limit: 9 },
                 "10 proposed bytes are not applied yet, and max_uncommitted_bytes is 9",
             ),
             (DropReason::NotAMember, "this node is no longer a member"),
             (
-                DropReason::ForwardingDisabled { leader: id(2) },
-                "forwarding is disabled; the leader is 2",
+                DropReason::ForwardingDisabled { leader: id(12) },
+                "forwarding is disabled; the leader is 12",
             ),
             (
                 DropReason::TooManyReads { limit: 5 },
@@ -199,8 +201,8 @@ fn config_error_messages_include_the_invalid_value() {
         (ConfigError::ZeroPendingReads, "max_pending_reads must be above zero"),
         (ConfigError::LeaseWithoutCheckQuorum, "lease-based reads need check_quorum"),
         (
-            ConfigError::StoredMembership(ConfStateError::NamedTwice(id(3))),
-            "stored membership: member 3 is listed twice",
+            ConfigError::StoredMembership(ConfStateError::NamedTwice(id(13))),
+            "stored membership: member 13 is listed twice",
         ),
         (
             ConfigError::StoredCommit { commit: Index(9), first: Index(1), last: Index(7) },
@@ -303,21 +305,21 @@ fn check_events<const N: usize>(cases: [(Event, Level, &str); N]) {
 #[test]
 fn routine_events_have_level_info_or_debug() {
     use Level::{Debug, Info};
-    let (to, term, last) = (id(2), Term(3), Index(7));
+    let (to, term, last) = (id(12), Term(3), Index(7));
     let vote = |granted, pre_vote| Event::Voted { candidate: to, term, granted, pre_vote };
     let pending = ReplaceReason::Pending { at: last, applied: Index(6) };
     check_events([
         (
             Event::BecameFollower { term, leader: Some(to) },
             Info,
-            "became follower of node 2 in term 3",
+            "became follower of node 12 in term 3",
         ),
         (Event::BecameFollower { term, leader: None }, Info, "became follower in term 3"),
         (Event::BecamePreCandidate { term }, Info, "became pre-candidate in term 3"),
         (Event::BecameCandidate { term }, Info, "became candidate in term 3"),
         (Event::BecameLeader { term }, Info, "became leader in term 3"),
-        (vote(true, false), Debug, "granted the vote request of node 2 in term 3"),
-        (vote(false, true), Debug, "rejected the pre-vote request of node 2 in term 3"),
+        (vote(true, false), Debug, "granted the vote request of node 12 in term 3"),
+        (vote(false, true), Debug, "rejected the pre-vote request of node 12 in term 3"),
         (
             Event::ProposalDropped(DropReason::NoLeader),
             Debug,
@@ -349,17 +351,17 @@ fn routine_events_have_level_info_or_debug() {
         (
             Event::SnapshotSent { to, at: AT },
             Debug,
-            "sent the snapshot at index 7 (term 2) to node 2",
+            "sent the snapshot at index 7 (term 2) to node 12",
         ),
-        (Event::TransferStarted { to }, Info, "transferring leadership to node 2"),
-        (Event::TransferAborted { to }, Info, "aborted the leadership transfer to node 2"),
+        (Event::TransferStarted { to }, Info, "transferring leadership to node 12"),
+        (Event::TransferAborted { to }, Info, "aborted the leadership transfer to node 12"),
     ]);
 }
 
 #[test]
 fn problem_events_have_level_warn_or_error() {
     use Level::{Error, Warn};
-    let (to, term) = (id(2), Term(3));
+    let (to, term) = (id(12), Term(3));
     let (commit, last) = (Index(9), Index(7));
     let (kind, refusal) = (MessageKind::Propose, Refusal::NoEntries);
     check_events([
@@ -381,7 +383,7 @@ fn problem_events_have_level_warn_or_error() {
         (
             Event::MessageRefused { from: to, kind, refusal },
             Warn,
-            "refused MsgProp from 2: the proposal has no entries",
+            "refused MsgProp from 12: the proposal has no entries",
         ),
         (
             Event::ConfChangeSkipped(BadConfChange::Inapplicable(ChangeError::NotJoint)),
@@ -396,13 +398,13 @@ fn problem_events_have_level_warn_or_error() {
         (
             Event::SnapshotMissing { to },
             Warn,
-            "node 2 needs a snapshot, but the storage has none that this member can use: create a \
+            "node 12 needs a snapshot, but the storage has none that this member can use: create a \
              new snapshot",
         ),
         (
             Event::SendSkipped { to, error: StorageError::Compacted },
             Error,
-            "skipped a message to node 2: the entries were compacted",
+            "skipped a message to node 12: the entries were compacted",
         ),
         (
             Event::CommitBeyondLog { commit, last },
@@ -411,4 +413,50 @@ fn problem_events_have_level_warn_or_error() {
              lost its disk",
         ),
     ]);
+}
+
+#[test]
+fn invalid_memberships_are_reported_with_decimal_ids() {
+    use ConfStateError::*;
+    let errors = [
+        NamedTwice,
+        NextLearnerNotJoint,
+        NextLearnerNotOutgoing,
+        NextLearnerIsVoter,
+        NextLearnerIsLearner,
+        LearnerIsVoter,
+    ];
+    for text in errors.map(|error| error(id(18)).to_string()) {
+        assert!(text.starts_with("member 18 is "), "{text}");
+    }
+}
+
+#[test]
+fn events_list_the_members_in_decimal() {
+    let (send, lines) = channel();
+    let observe = |member: &mut Member| {
+        let send = send.clone();
+        member.set_observer(Some(Box::new(move |event| drop(send.send(event.to_string())))));
+    };
+    let mut group = Group::of([Member::new(17, &[17, 18]), Member::new(18, &[17, 18, 19])]);
+    observe(&mut group[18]);
+    group.elect(17);
+    group[17].propose_conf_change(&one("l20")).unwrap();
+    group.run(1);
+    let mut copy = group[18].storage().inner.clone();
+    copy.create_snapshot(Index(2), None, "").unwrap();
+    send.send(copy.take_warning().unwrap().to_string()).unwrap();
+    (group[18].config.applied, group[18].config.membership_index) = (Index(2), Some(Index(0)));
+    group[18].restart();
+    observe(&mut group[18]);
+    let lines = lines.try_iter().collect::<Vec<_>>().join("\n");
+    for expected in [
+        "membership: voters=(17 18 19) learners=(20)",
+        "this node has voters=(17 18 19) learners=(20) after",
+        "the leader had voters=(17 18) learners=(20):",
+        "its membership is voters=(17 18) learners=(20):",
+        "starts with voters=(17 18 19) learners=(20):",
+    ] {
+        assert!(lines.contains(expected), "{expected} is not in:\n{lines}");
+    }
 }

@@ -218,7 +218,7 @@ impl State {
         let status = self.core.status();
         let mut text = format!(
             "{} {} {} Lead:{} Applied:{} Log:{}-{}",
-            status.id,
+            status.id.get(),
             describe::role(status.soft_state.role),
             describe::hard_state(&status.hard_state),
             raftcore::NodeId::or_zero(status.soft_state.leader),
@@ -230,7 +230,7 @@ impl State {
             let _ = write!(text, " faulted: {fault}");
         }
         for peer in &status.progress {
-            let _ = write!(text, "\n{}: {}", peer.id, peer.describe());
+            let _ = write!(text, "\n{}: {}", peer.id.get(), peer.describe());
         }
         text
     }
