@@ -39,11 +39,10 @@ pub(super) fn membership_at_applied<S: Storage>(
     log: &mut Log<S>,
 ) -> Result<Start, Error> {
     let (base, applied, last) = (log.base(), log.applied(), log.last_index());
+    let outside = |index| ConfigError::MembershipIndex { index, first: base, last };
     let index = match config.membership_index {
-        Some(index) if index < base || index > last => {
-            let later = if index < base { index_in_log(&stored, log)? } else { None };
-            Some(later.ok_or(ConfigError::MembershipIndex { index, first: base, last })?)
-        }
+        Some(index) if index > last => return Err(outside(index).into()),
+        Some(index) if index < base => Some(index_in_log(&stored, log)?.ok_or(outside(index))?),
         Some(index) => Some(index),
         None => log.storage.membership_index()?.filter(|index| (base..=last).contains(index)),
     };
@@ -120,24 +119,24 @@ fn snapshot_membership<S: Storage>(log: &Log<S>) -> Option<(Index, Membership)> 
     let snapshot = log.storage.snapshot().ok().filter(|snapshot| !snapshot.is_empty())?;
     let membership = Membership::from_conf_state(&snapshot.conf_state).ok()?;
     let is_in_log = (log.base()..=log.last_index()).contains(&snapshot.index());
-    // The snapshot of a joining node may have no members, and so says nothing about them.
-    (is_in_log && !membership.is_empty()).then(|| (snapshot.index(), membership))
+    is_in_log.then(|| (snapshot.index(), membership))
 }
 
-/// Replays the committed changes after the snapshot on the snapshot's membership. If the result is
-/// `stored`, at the applied index or later, returns the snapshot's index and the first such index.
+/// Replays the committed changes after the snapshot on the snapshot's membership, until the result
+/// is `stored`. Returns the index of the snapshot and that of the result.
 fn follows_from_snapshot<S: Storage>(
     stored: &Membership,
     log: &mut Log<S>,
 ) -> Result<Option<(Index, Index)>, Error> {
-    let Some((at, mut membership)) = snapshot_membership(log) else { return Ok(None) };
-    let mut index = at.max(log.applied());
+    // The snapshot of a joining node may have no members, and so says nothing about them.
+    let start = snapshot_membership(log).filter(|(_, membership)| !membership.is_empty());
+    let Some((at, mut membership)) = start else { return Ok(None) };
+    let mut index = at;
     for entry in log.conf_changes(at, log.committed())? {
-        if entry.index > index && membership == *stored {
+        if membership == *stored {
             break;
         }
-        index = index.max(entry.index);
-        membership = membership.after_entry(&entry);
+        (index, membership) = (entry.index, membership.after_entry(&entry));
     }
     Ok((membership == *stored).then_some((at, index)))
 }

@@ -480,6 +480,20 @@ fn snapshot_does_not_excuse_an_outdated_membership() {
 }
 
 #[test]
+fn snapshot_without_members_or_before_a_gap_says_nothing_about_the_membership() {
+    let changes = ["v2", "v3", "v4", "v5"];
+    let mut before_gap = beside_snapshot(&[1, 3], &changes);
+    before_gap.compact(Index(3)).unwrap();
+    let mut without_members = stored(&[], &changes, 4);
+    without_members.create_snapshot(Index(2), Some(voters(&[])), "").unwrap();
+    without_members.set_conf_state(voters(&[4, 5]));
+    for storage in [before_gap, without_members] {
+        let refused = start(storage, 4).unwrap_err();
+        assert_eq!(refused, ConfigError::MembershipOutdated { applied: Index(4) }.into());
+    }
+}
+
+#[test]
 fn restart_warning_about_replayed_conf_changes_is_delivered_only_once() {
     let mut storage = stored(&[1], &["u1", "v2", "u2", "v3"], 4);
     storage.create_snapshot(Index(1), None, "").unwrap();
@@ -633,6 +647,15 @@ fn membership_index_may_be_a_compacted_index_if_the_snapshot_has_the_same_member
         assert_eq!(start_with_index(storage.clone(), 2, 1), voters(&[1]));
         assert_eq!(start_with_index(storage, 3, 1), voters(&[1, 3]));
     }
+}
+
+#[test]
+fn joiner_without_members_may_pass_a_compacted_membership_index() {
+    let mut storage = stored(&[], &["u1", "v2"], 2);
+    storage.create_snapshot(Index(2), Some(voters(&[])), "").unwrap();
+    storage.compact(Index(2)).unwrap();
+    storage.set_conf_state(voters(&[]));
+    assert_eq!(start_with_index(storage, 2, 1), voters(&[]));
 }
 
 #[test]

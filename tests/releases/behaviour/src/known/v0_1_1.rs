@@ -83,7 +83,7 @@ fn valid_membership(case: &mut Case<'_>) -> bool {
 
 /// If the call in `case` starts a node, returns the `membership_index` setting that the call
 /// passes.
-fn named_index(case: &Case<'_>) -> Option<u64> {
+pub(super) fn named_index(case: &Case<'_>) -> Option<u64> {
     case.start().1.iter().filter(|_| case.is_start()).find_map(|setting| match setting {
         Setting::MembershipIndex(index) => Some(*index),
         _ => None,
