@@ -85,15 +85,14 @@ impl Founding {
         hard_state: &HardState,
         log: &mut Log<S>,
     ) -> Self {
-        let is_compacted = log.base() > Index::ZERO;
         // `check_founding` compares this node's bootstrap entries with a leader's log only while
         // this node's last entry has their term, `BOOTSTRAP_TERM`. A later term means that this
         // node has already accepted or written newer entries.
         let is_first_term = log.last().term == BOOTSTRAP_TERM;
         let is_bootstrapped = (is_first_term || stored.is_empty()) && is_bootstrap(log);
         let joiner = stored.is_empty().then(|| {
-            let mut joiner = Joiner::new(own, is_compacted);
-            if !is_compacted && !is_bootstrapped {
+            let mut joiner = Joiner::new(own, log.base() > Index::ZERO);
+            if !is_bootstrapped {
                 read_evidence(&mut joiner, hard_state, log);
             }
             Box::new(joiner)
@@ -204,8 +203,7 @@ impl Founding {
 /// Whether the log begins with a bootstrap entry. Returns false if entry 1 is compacted or cannot
 /// be read.
 fn is_bootstrap<S: Storage>(log: &mut Log<S>) -> bool {
-    log.base() == Index::ZERO
-        && log.term(Index(1)) == Some(BOOTSTRAP_TERM)
+    log.term(Index(1)) == Some(BOOTSTRAP_TERM)
         && log.slice(Index(1), Index(2), 0).is_ok_and(|first| first.iter().any(begins_bootstrap))
 }
 
@@ -244,14 +242,10 @@ impl<S: Storage> Core<S> {
     /// returns `None` if no entry adds `joiner`, which may itself be an initial member.
     fn founder_missing_in_log(&mut self, joiner: NodeId) -> Option<NodeId> {
         // Skip the search if the joining node can learn all members anyway: from bootstrap entries,
-        // or from a change entry that records the whole preceding membership. Also skip it in a
-        // compacted log, where the entry that adds a member may simply be gone.
+        // or from a change entry that records the whole preceding membership. In a compacted log
+        // the search fails, and rightly so: the entry that adds a member may simply be gone.
         let Founding { is_in_log, has_seen_prior, .. } = self.founding;
-        if is_in_log
-            || has_seen_prior
-            || self.log.base() > Index::ZERO
-            || is_bootstrap(&mut self.log)
-        {
+        if is_in_log || has_seen_prior || is_bootstrap(&mut self.log) {
             return None;
         }
         let entries = self.log.conf_changes(Index::ZERO, self.log.last_index()).ok()?;

@@ -42,3 +42,29 @@ impl Pending {
         had
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::Pending as P;
+
+    #[test]
+    fn each_flag_is_set_and_taken_alone() {
+        let flags = [
+            P::VOTE,
+            P::COMMIT,
+            P::SOFT_STATE,
+            P::SNAPSHOT,
+            P::READS,
+            P::MESSAGES,
+            P::APPENDS,
+            P::HEARTBEAT,
+        ];
+        for flag in flags {
+            let mut pending = P::NOTHING;
+            pending.add(flag);
+            assert_eq!(pending.has(P::COALESCED), [P::APPENDS, P::HEARTBEAT].contains(&flag));
+            assert_eq!(flags.map(|other| pending.take(other)), flags.map(|other| other == flag));
+            assert!(!pending.take(flag), "{flag:?}");
+        }
+    }
+}

@@ -1,6 +1,6 @@
 //! A storage that fails or returns wrong data on request.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::fmt;
 use std::ops::RangeInclusive;
 
@@ -57,6 +57,8 @@ struct Rule {
 #[derive(Default)]
 pub(crate) struct FaultyStorage {
     pub(crate) inner: MemoryStorage,
+    /// The number of calls that have read entries.
+    pub(crate) reads: Cell<usize>,
     rules: RefCell<Vec<Rule>>,
     /// The percentage of storage calls that fail, and the random number generator that picks those
     /// calls.
@@ -152,6 +154,7 @@ impl Storage for FaultyStorage {
     }
 
     fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Entries, StorageError> {
+        self.reads.set(self.reads.get() + 1);
         let honest = || self.inner.entries(low, high, max_bytes);
         match self.order(Call::Entries) {
             Some(Lie::Fail(error)) => Err(error),
