@@ -229,7 +229,7 @@ fn escaped(c: char) -> String {
         ' '..='~' => c.to_string(),
         '\0'..='\x7f' => format!("\\x{:02x}", u32::from(c)),
         c if is_printable(c) => c.to_string(),
-        c if u32::from(c) < 0x10000 => format!("\\u{:04x}", u32::from(c)),
+        '\0'..='\u{ffff}' => format!("\\u{:04x}", u32::from(c)),
         c => format!("\\U{:08x}", u32::from(c)),
     }
 }

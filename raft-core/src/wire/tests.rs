@@ -257,3 +257,49 @@ fn decoded_payloads_share_the_input_buffer() {
     let data = &entries.first().unwrap().data;
     assert!(bytes.as_ptr_range().contains(&data.as_ptr()));
 }
+
+fn append_of(lengths: &[usize]) -> Message {
+    let entry = |len: &usize| Entry { data: vec![5; *len].into(), ..Entry::default() };
+    let (prev, entries) = (Position::default(), lengths.iter().map(entry).collect());
+    let body = Body::Append(Append { prev, entries, commit: Index(3) });
+    Message { to: id(1), from: id(2), term: Term(4), body }
+}
+
+/// The general path gives the same results, so no other test notices if the fast path is lost.
+#[test]
+fn common_messages_take_the_fast_path() {
+    let append = append_of(&[1, 2]);
+    let bodies = [
+        append.body.clone(),
+        Body::AppendResponse(AppendResponse { index: Index(3), rejection: None }),
+        Body::Heartbeat(Heartbeat { commit: Index(3), context: Context::new() }),
+        Body::HeartbeatResponse { context: Context::new() },
+    ];
+    for body in bodies {
+        let message = Message { body, ..append };
+        assert!(fast::Common::of(&message).is_some(), "{message:?}");
+        assert_eq!(fast::decode(&encode(&message)).ok(), Some(message));
+    }
+}
+
+#[test]
+fn append_shares_the_input_buffer_unless_it_has_one_small_payload() {
+    for (lengths, shares) in [(&[256][..], false), (&[257], true), (&[1, 1], true)] {
+        let bytes = encode(&append_of(lengths));
+        let Body::Append(append) = decode(bytes.clone()).unwrap().body else {
+            panic!("not an append");
+        };
+        let data = &append.entries.first().unwrap().data;
+        assert_eq!(bytes.as_ptr_range().contains(&data.as_ptr()), shares, "{lengths:?}");
+    }
+}
+
+#[test]
+fn invalid_field_is_reported_with_its_number() {
+    for (bytes, expected) in [
+        ("12 00", "undecodable bytes: field 2 has the wrong wire type"),
+        ("7c", "undecodable bytes: end of protobuf group 15 without a start"),
+    ] {
+        assert_eq!(decode(hex(bytes)).unwrap_err().to_string(), expected);
+    }
+}
