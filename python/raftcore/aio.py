@@ -19,7 +19,7 @@ import os
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Protocol, Self, runtime_checkable
+from typing import TYPE_CHECKING, Any, Self
 
 from . import (
     AppliedConfChange,
@@ -63,7 +63,7 @@ from ._core.node_log import NodeLog, Storage
 from ._core.pacing import Pacing
 from ._core.proposals import Proposals
 from ._core.reads import Reads
-from ._core.sender import Sender
+from ._core.sender import Sender, SnapshotTransport, Transport
 from ._functions import check_not_generator
 from ._host.aio import Group, Host, Session, replicated, restore_backup
 
@@ -91,7 +91,7 @@ __all__ = [
 ]
 
 # Set `__module__`, so that tracebacks and pickles name this public module.
-for _public in (Group, Host, Session, Storage):
+for _public in (Group, Host, Session, SnapshotTransport, Storage, Transport):
     _public.__module__ = __name__
 
 _log = logging.getLogger("raftcore")
@@ -109,37 +109,6 @@ _WARNING_ELECTIONS = 60
 
 Apply = Callable[[Entry], Any]
 Restore = Callable[[Snapshot], Any]
-
-
-@runtime_checkable
-class Transport(Protocol):
-    """Sends messages to the other members. Pass received messages to `Node.step`."""
-
-    def send(self, to: int, messages: Sequence[bytes]) -> None:
-        """Send messages to a member, in order, without waiting. They may get lost.
-
-        If `send` raises, the messages count as lost, and the node logs a warning and continues.
-        `send` can be called for a new member before the application has seen the `MembersChanged`
-        event.
-        """
-        ...
-
-
-class SnapshotTransport(Transport, Protocol):
-    """A transport that sends snapshots in its own way, for example as a stream.
-
-    If a transport has no `send_snapshot`, a snapshot is read into memory and sent like any other
-    message.
-    """
-
-    def send_snapshot(self, to: int, message: Message) -> None:
-        """Begin to send a snapshot to a member, without waiting.
-
-        `DurableStorage.open_snapshot(message.snapshot)` returns the contents. Call
-        `Node.report_snapshot` when the transfer has finished or failed. If this method raises, the
-        node reports the failure itself, and logs a warning.
-        """
-        ...
 
 
 @dataclass(frozen=True, slots=True)

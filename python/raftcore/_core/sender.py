@@ -4,19 +4,48 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Iterable, Sequence
+from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 from .._enums import MessageKind, SnapshotStatus
 from .._errors import FolderError
+from .._raftcore import Message
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
-
-    from .._raftcore import Message
-    from ..aio import Transport
     from .node_log import NodeLog
 
 _log = logging.getLogger("raftcore")
+
+
+@runtime_checkable
+class Transport(Protocol):
+    """Sends messages to the other members. Pass received messages to `Node.step`."""
+
+    def send(self, to: int, messages: Sequence[bytes]) -> None:
+        """Send messages to a member, in order, without waiting. They may get lost.
+
+        If `send` raises, the messages count as lost, and the node logs a warning and continues.
+        `send` can be called for a new member before the application has seen the `MembersChanged`
+        event.
+        """
+        ...
+
+
+class SnapshotTransport(Transport, Protocol):
+    """A transport that sends snapshots in its own way, for example as a stream.
+
+    If a transport has no `send_snapshot`, a snapshot is read into memory and sent like any other
+    message.
+    """
+
+    def send_snapshot(self, to: int, message: Message) -> None:
+        """Begin to send a snapshot to a member, without waiting.
+
+        `DurableStorage.open_snapshot(message.snapshot)` returns the contents. Call
+        `Node.report_snapshot` when the transfer has finished or failed. If this method raises, the
+        node reports the failure itself, and logs a warning.
+        """
+        ...
 
 
 class Sender:
