@@ -339,8 +339,9 @@ class Node:
         if status.applied == self.applied:
             return status
         # The core learns of applied entries only in batches.
-        fields = {name: getattr(status, name) for name in Status.__match_args__}
-        return Status(**fields | {"applied": self.applied})
+        fields: dict[str, Any] = {name: getattr(status, name) for name in Status.__match_args__}
+        fields["applied"] = self.applied
+        return Status(**fields)
 
     def raw(self) -> RawNode:
         """Return the underlying RawNode, for methods that `Node` does not wrap. Call `wake` after

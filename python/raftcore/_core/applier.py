@@ -150,7 +150,8 @@ class Applier:
                 await asyncio.sleep(0)
 
     async def _apply(self, work: StorageApply) -> None:
-        entries, results = work.entries, {}
+        entries = work.entries
+        results: dict[int, object] = {}
         for entry in entries:
             if time.monotonic() > self._slice_end:
                 await asyncio.sleep(_PAUSE_SECONDS)

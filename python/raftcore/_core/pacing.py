@@ -32,7 +32,7 @@ class Pacing:
         if not is_behind:
             held, self._held = self._held, None
             return messages if held is None else [held, *messages]
-        others = []
+        others: list[Message] = []
         for message in messages:
             if message.kind is MessageKind.APPEND_RESPONSE:
                 self._held = message
