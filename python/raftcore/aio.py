@@ -260,8 +260,9 @@ class Node:
             restores=self._callbacks.restore is not None,
             recover_lost_quorum=self._recover_lost_quorum,
         )
-        self._compactor.start(snapshot, self._raw.status().applied)
-        self._replay_until = self._raw.status().commit
+        status = self._raw.status()
+        self._compactor.start(snapshot, status.applied)
+        self._replay_until = status.commit
         await self._applier.start(snapshot)
         self._on_progress()
         self._schedule_tick()
@@ -505,7 +506,9 @@ class Node:
             if (committed := ready.apply) is not None:
                 self._applier.add_entries(committed)
             messages: list[Message] = []
-            for reply in append.replies if (append := ready.append) is not None else ():
+            append = ready.append
+            replies = append.replies if append is not None else ()
+            for reply in replies:
                 if isinstance(reply, StorageResponse):
                     self._open().storage_response(reply)
                 else:

@@ -152,6 +152,7 @@ class Applier:
     async def _apply(self, work: StorageApply) -> None:
         entries = work.entries
         results: dict[int, object] = {}
+        count = 0
         for entry in entries:
             if time.monotonic() > self._slice_end:
                 await asyncio.sleep(_PAUSE_SECONDS)
@@ -168,10 +169,11 @@ class Applier:
                 results[entry.index] = await self._call("apply", self._callbacks.apply, entry)
                 self.is_in_apply = False
             self.applied = entry.index
+            count += 1
         # Tell the core before the callers: it refuses a membership change until it knows that the
         # previous one is applied.
         self._owner.raw().storage_response(work.reply)
-        self._owner.on_applied(entries[: max(self.applied + 1 - entries[0].index, 0)], results)
+        self._owner.on_applied(entries[:count], results)
 
     def _apply_change(self, entry: Entry, change: ConfChange | ConfChangeV2) -> object | None:
         """Apply a membership change. Return None if a snapshot from the leader has overtaken it."""

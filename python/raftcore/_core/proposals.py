@@ -6,6 +6,7 @@ import asyncio
 from typing import TYPE_CHECKING, Any
 
 from .._errors import OutcomeUnknown
+from .futures import fail
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -35,7 +36,7 @@ class Proposals:
                 continue
             proposed_in, future = self._pending.pop(index)
             if proposed_in != term:
-                _fail(future, OutcomeUnknown("another leader's entry replaced the proposal"))
+                fail(future, OutcomeUnknown("another leader's entry replaced the proposal"))
             elif not future.done():
                 future.set_result(results.get(index))
 
@@ -43,18 +44,10 @@ class Proposals:
         """Fail each proposal for which `is_lost(term, index)` is true with OutcomeUnknown."""
         lost = [index for index, (term, _) in self._pending.items() if is_lost(term, index)]
         for index in lost:
-            _fail(self._pending.pop(index)[1], OutcomeUnknown(reason))
+            fail(self._pending.pop(index)[1], OutcomeUnknown(reason))
 
     def fail_all(self, error: Callable[[], Exception]) -> None:
         """Fail every pending proposal."""
         for _, future in self._pending.values():
-            _fail(future, error())
+            fail(future, error())
         self._pending.clear()
-
-
-def _fail(future: asyncio.Future[Any], error: Exception) -> None:
-    if not future.done():
-        future.set_exception(error)
-        # Mark the exception as retrieved, so that asyncio does not log it if no caller awaits the
-        # future any more.
-        future.exception()

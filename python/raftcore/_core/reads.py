@@ -11,6 +11,8 @@ import secrets
 from collections import deque
 from typing import TYPE_CHECKING
 
+from .futures import fail
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
@@ -114,8 +116,4 @@ def _waiting(reads: Batch) -> Batch:
 
 def _fail(reads: Batch, error: Callable[[], Exception]) -> None:
     for read in reads:
-        if not read.done():
-            read.set_exception(error())
-            # Mark the exception as retrieved, so that asyncio does not log it if no caller awaits
-            # the future any more.
-            read.exception()
+        fail(read, error())
