@@ -263,6 +263,7 @@ class Node:
         status = self._raw.status()
         self._compactor.start(snapshot, status.applied)
         self._replay_until = status.commit
+        self._pacing = Pacing(status.commit)
         await self._applier.start(snapshot)
         self._on_progress()
         self._schedule_tick()

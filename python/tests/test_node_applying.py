@@ -127,6 +127,27 @@ async def test_a_member_whose_apply_waits_stops_taking_entries_and_delays_nobody
 
 
 @run
+async def test_writes_do_not_wait_for_the_whole_replay_of_a_member_that_the_majority_needs():
+    class Slow(Counter):
+        async def apply(self, entry):
+            await asyncio.sleep(TICK)
+            return super().apply(entry)
+
+    storages = {i: raft.MemoryStorage() for i in (1, 2, 3)}
+    config = {"max_committed_bytes_per_ready": 1000}
+    async with Members(config=config, storage=storages.get) as group:
+        await group.leader.propose_many([bytes(100)] * 1000)
+        await group.nodes[2].read_index()
+        await group.nodes[2].close()
+        group.machine = Slow
+        await group.start(2)
+        group.network.isolate(3)
+        for _ in range(3):
+            await group.leader.propose(b"x")
+        assert len(group.machines[2].log) < 500
+
+
+@run
 async def test_a_committed_proposal_gets_its_result_after_the_leadership_has_moved():
     async with Members() as group:
         leader = group.leader
