@@ -2,14 +2,15 @@
 raftcore release changes."""
 
 import dataclasses
+import dis
 import enum
+import inspect
 import itertools
 import os
-import random
 import threading
 import time
 from collections import deque, namedtuple
-from datetime import UTC, date, datetime
+from datetime import UTC, datetime
 from decimal import Decimal
 from functools import partial
 from typing import Annotated, Literal
@@ -71,23 +72,24 @@ NEW_FIELDS = {
 
 
 @pytest.mark.parametrize("style", STYLES)
-@pytest.mark.parametrize("read", [read_by, read_as_release_0_1_2])
-def test_old_class_reads_a_new_value_only_if_the_added_field_has_its_default(style, read):
+def test_old_class_reads_a_new_value_only_if_the_added_field_has_its_default(style):
     old, new = job(style), job(style, **NEW_FIELDS)
-    assert read(old, new(name="a")) == old(name="a")
-    assert read(new, old(name="a")) == new(name="a")
-    with pytest.raises((TypeError, ValueError), match=r"retries|\[\.\.\.\]|Extra"):
-        read(old, new(name="a", retries=4))
+    assert read_by(old, new(name="a")) == old(name="a")
+    assert read_by(new, old(name="a")) == read_as_release_0_1_2(new, old(name="a")) == new(name="a")
+    with pytest.raises(TypeError, match="no field `retries`"):
+        read_by(old, new(name="a", retries=4))
+    with pytest.raises((TypeError, ValueError), match=r"priority|\[\.\.\.\]"):
+        read_as_release_0_1_2(old, new(name="a"))
 
 
-@pytest.mark.parametrize("read", [read_by, read_as_release_0_1_2])
-def test_an_old_class_reads_values_with_new_fields_in_nested_classes_or_tuples(read):
+def test_an_old_class_reads_values_with_new_fields_in_nested_classes_or_tuples():
     def batch(kind):
         return dataclasses.make_dataclass("Batch", [("jobs", dict[int, tuple[kind, ...]])])
 
     tuples = [namedtuple("Job", "name"), namedtuple("Job", "name size", defaults=[1])]
     for old, new in (tuples, *([job(it), job(it, **NEW_FIELDS)] for it in STYLES)):
-        assert read(batch(old), batch(new)({1: (new(name="a"),)})).jobs == {1: (old(name="a"),)}
+        value = batch(new)({1: (new(name="a"),)})
+        assert read_by(batch(old), value).jobs == {1: (old(name="a"),)}
 
 
 @pytest.mark.parametrize("style", STYLES)
@@ -113,28 +115,19 @@ class Cat(pydantic.BaseModel):
 
 
 def test_encoding_includes_default_values_that_an_old_release_could_get_wrong():
-    assert MsgspecCodec(Report).encode(Report())[1] == {"process": os.getpid()}
-    assert MsgspecCodec(Cat).encode(Cat())[1] == {"kind": "cat"}
-    assert MsgspecCodec(Cat).encode(Cat(lives=9))[1] == {"kind": "cat", "lives": 9}
-
-
-def today():
-    return date.today().day
+    assert MsgspecCodec(Report).encode(Report())[1] == {"process": os.getpid(), "size": 1}
+    assert MsgspecCodec(Cat).encode(Cat())[1] == {"kind": "cat", "lives": 9}
 
 
 @pytest.mark.parametrize("style", STYLES)
+@pytest.mark.parametrize("read", [read_by, read_as_release_0_1_2])
 @pytest.mark.parametrize(
-    "factory",
-    [
-        *(uuid4, time.time, date.today, os.getpid, itertools.count().__next__),
-        *(partial(datetime.now, UTC), lambda: int(time.time()), lambda: random.random() < 2),
-        lambda: today() > 0,
-    ],
+    "factory", [uuid4, time.time, itertools.count().__next__, partial(datetime.now, UTC)]
 )
-def test_decoding_refuses_to_fill_in_a_nondeterministic_default(style, factory):
+def test_decoding_refuses_to_fill_in_a_nondeterministic_default(style, read, factory):
     new = job(style, id=(type(factory()), factory))
     with pytest.raises(TypeError, match=r"lacks the field `.*id`, whose default varies: give it"):
-        read_by(new, job(style)(name="a"))
+        read(new, job(style)(name="a"))
     assert read_by(new, value := new(name="a")) == value
 
 
@@ -250,17 +243,26 @@ class LateModel(pydantic.BaseModel):
 def test_decoding_never_returns_an_incomplete_value_if_post_init_fails(kind, monkeypatch):
     plan = dataclasses.make_dataclass("Plan", [("visit", kind | None)])
     codec, value = MsgspecCodec(plan), plan(kind(seat=12))
-    exact, released = codec.encode(value), ["Plan", {"visit": {"seat": 12}}]
+    stored = codec.encode(value)
     monkeypatch.setattr(Office, "is_open", False)
-    for plain in (exact, released):
-        if plain is exact and kind is not LateLock:
-            assert (codec.decode(plain), vars(codec.decode(plain).visit)) == (
-                value,
-                vars(value.visit),
-            )
-            continue
-        with pytest.raises(TypeError, match=r"before setting `_?row`: too late. Set the"):
-            codec.decode(plain)
+    if kind is LateLock:
+        with pytest.raises(TypeError, match=r"before setting `row`: too late. Set the"):
+            codec.decode(stored)
+    else:
+        assert (codec.decode(stored), vars(codec.decode(stored).visit)) == (
+            value,
+            vars(value.visit),
+        )
+
+
+@pytest.mark.parametrize("base", [Late, LateLock, LateModel])
+def test_a_value_of_release_0_1_2_that_may_be_incomplete_causes_one_warning(
+    base, monkeypatch, caplog
+):
+    codec = MsgspecCodec(type("Visit", (base,), {}))
+    monkeypatch.setattr(Office, "is_open", False)
+    assert [codec.decode(["Visit", {"seat": 12}]).seat for _ in range(2)] == [12, 12]
+    assert caplog.text.count("too late. The stored value is used, but may lack attributes") == 1
 
 
 @pytest.mark.parametrize("style", ["model", "strict model"])
@@ -300,3 +302,57 @@ def test_a_newly_added_derived_attribute_is_computed_for_old_values(base):
     define = partial(dataclasses.make_dataclass, "Seat", [("seat", int)], frozen=base is Frozen)
     old = define(namespace={"__post_init__": lambda self: None})
     assert read_by(define(bases=(base,)), old(12)).row == 1
+
+
+def test_post_init_does_not_run_when_everything_was_stored():
+    calls = []
+    hook = {"__post_init__": lambda self: calls.append(setattr(self, "row", 1))}
+    codec = MsgspecCodec(
+        kind := dataclasses.make_dataclass("Seat", [("seat", int)], namespace=hook)
+    )
+    plain = codec.encode(kind(1))
+    calls.clear()
+    assert (codec.decode(plain).row, calls) == (1, [])
+
+
+def test_a_missing_field_gets_the_default_that_pydantic_reports():
+    @pydantic.dataclasses.dataclass
+    class Job:
+        name: str
+        tags: list[str] = pydantic.Field(default_factory=lambda: ["new"])
+
+    assert read_by(Job, job("dataclass")("a")).tags == ["new"]
+    new = pydantic.create_model(
+        "Job",
+        name=str,
+        fee=(Decimal, pydantic.Field("0.5", validate_default=True)),
+        title=(str, pydantic.Field(default_factory=lambda data: data["name"].upper())),
+        tags=(list[str], []),
+    )
+    first, second = (read_by(new, job("model")(name="a")) for _ in range(2))
+    assert (first.fee, first.title, first.model_fields_set) == (Decimal("0.5"), "A", {"name"})
+    assert first.tags is not second.tags
+
+
+@pytest.mark.parametrize("base", [enum.Enum, enum.IntEnum, enum.Flag])
+def test_an_enum_member_keeps_its_meaning(base):
+    def read(names, value):
+        old, new = (
+            dataclasses.make_dataclass("Job", [("state", it)])
+            for it in (type(value), base("S", names))
+        )
+        return read_by(new, old(value)).state
+
+    old = base("S", "OPEN PAID")
+    assert read("OPEN PAID SENT", old.PAID).name == "PAID"
+    assert read("OPEN SETTLED", old.PAID).name == "SETTLED"
+    for value in (old.PAID, *([old.OPEN | old.PAID] if base is enum.Flag else [])):
+        with pytest.raises(TypeError, match=r"S.PAID has another value than when it was stored"):
+            read("OPEN HELD PAID", value)
+
+
+def test_the_codec_reads_no_source_and_no_instructions(monkeypatch):
+    value = job("hook", **NEW_FIELDS)("a")
+    for module, name in ((inspect, "getsource"), (dis, "get_instructions")):
+        monkeypatch.setattr(module, name, lambda *_: pytest.fail("the code was read"))
+    assert read_by(type(value), value) == value

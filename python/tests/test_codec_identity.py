@@ -1,12 +1,10 @@
 """Tests that a codec either restores a value with identical type and behaviour, or refuses to
 encode it."""
 
-import enum
 import hashlib
 import io
 import itertools
 import logging
-import pickle
 import queue
 import random
 import re
@@ -16,23 +14,24 @@ import threading
 import weakref
 from collections import Counter, OrderedDict, defaultdict, deque
 from dataclasses import dataclass, make_dataclass
-from datetime import UTC, date, datetime, time, timedelta, timezone
+from datetime import UTC, datetime, time
 from decimal import Decimal
-from functools import cached_property, lru_cache
+from functools import cached_property, lru_cache, partial
 from ipaddress import IPv4Address
 from pathlib import Path
-from typing import Annotated, Any, NamedTuple, NewType, TypedDict
-from uuid import UUID
+from typing import Annotated, Any, NewType, TypedDict
 
 import msgspec
 import pydantic
 import pytest
 from conftest import Jobs
+from generated_values import LEAVES, UNKNOWN_LEAVES, ZONES, Color, Generator, Plot, Text, observed
 
 import raftcore as raft
 from raftcore._host.digest import digest_of
 from raftcore._host.native import _decode, _encode_state
 from raftcore.codecs import MsgspecCodec
+from raftcore.testing._states import describe_state
 
 
 def restored(state, codec):
@@ -44,135 +43,6 @@ def restored(state, codec):
     before.save_to(file)
     after.restore_from(io.BytesIO(file.getvalue()))
     return after.jobs
-
-
-def observed(value, seen=None):
-    """Describe a value through pickle's protocol, so that tests can compare values without relying
-    on the codec.
-
-    If `seen` is given, each list or dict is described only once. A second occurrence of the same
-    object becomes a numbered back-reference, so that the description shows which containers are
-    shared.
-    """
-    kind = type(value)
-    if kind in (type(None), bool, int, float, str, bytes):
-        return pickle.dumps(value)
-    if isinstance(value, type | enum.Enum) or callable(value):
-        return value
-    if seen is not None and kind in (list, dict, deque):
-        if id(value) in seen:
-            return "again", list(seen).index(id(value))
-        seen[id(value)] = value
-    if kind in (set, frozenset):
-        return kind, sorted(repr(observed(item)) for item in value)
-    if kind in (list, tuple):
-        return kind, [observed(item, seen) for item in value]
-    if kind in (dict, defaultdict):
-        factory = getattr(value, "default_factory", None)
-        return kind, observed(factory and factory()), observed(list(value.items()), seen)
-    _, *state = value.__reduce_ex__(4)
-    return kind, observed([list(it) if hasattr(it, "__next__") else it for it in state], seen)
-
-
-class Color(enum.Enum):
-    RED = "red"
-    BLUE = "blue"
-
-
-class Text(str):
-    pass
-
-
-ZONES = [None, UTC, timezone(timedelta(hours=2)), timezone(timedelta(hours=-3), "home")]
-LEAVES = {
-    int: [0, -1, 2**70, 7, 3],
-    float: [0.0, -0.0, 1.5, 2, 0, float("inf"), float("nan"), 1e300],
-    str: ["", "a", "ä", "1"],
-    bytes: [b"", b"abc"],
-    bool: [False, True],
-    Decimal: [Decimal(it) for it in ("1", "1.0", "1.00", "1E+2", "-0", "Infinity")],
-    date: [date(2030, 1, 2), date.min],
-    time: [time(1, 2, tzinfo=zone, fold=fold) for zone in ZONES for fold in (0, 1)],
-    datetime: [datetime(2030, 1, 2, 3, 4, 5, 6, zone, fold=it) for zone in ZONES for it in (0, 1)],
-    timedelta: [timedelta(0), timedelta(-1, 2, 3)],
-    UUID: [UUID(int=5)],
-    Color: list(Color),
-    Any: [None, 1, 1.0, True, "a", -0.0],
-}
-# Values to put into fields whose type annotation they do not match.
-ODD = [True, Text("a"), datetime(2030, 1, 2), OrderedDict(a=1), Counter("aab"), (1,), 1.0, None]
-
-
-class Generator:
-    """Generates random classes, each with a function that creates a random value."""
-
-    def __init__(self, seed):
-        self.random = random.Random(seed)
-        self.classes = []
-
-    def type(self, depth, in_model):
-        shape = self.random.choice(["leaf", "leaf", "container", "record"] if depth else ["leaf"])
-        if shape == "record":
-            return self.record(depth - 1, "model" if in_model else None)
-        if shape == "container":
-            return self.container(depth - 1, in_model)
-        kind = self.random.choice(list(LEAVES))
-        return kind, lambda: self.random.choice(
-            ODD if self.random.random() < 0.02 else LEAVES[kind]
-        )
-
-    def container(self, depth, in_model):
-        kind, make = self.type(depth, in_model)
-        pick, made = self.random.choice, []
-
-        def items():
-            return [make() for _ in range(self.random.randrange(3))]
-
-        def pairs():
-            return dict(zip(self.random.sample("abc", 3), items(), strict=False))
-
-        def new_or_shared():
-            made.append(items())
-            return pick(made)
-
-        choices = [
-            (list[kind], new_or_shared),
-            (tuple[kind, ...], lambda: tuple(items())),
-            (dict[str, kind], pairs),
-            (kind | None, lambda: pick([None, make()])),
-            (frozenset[float], lambda: frozenset([pick([1, 1.0, -0.0]), 2.5])),
-        ]
-        only_in_models = [
-            (deque[kind], lambda: deque(items(), pick([None, 2]))),
-            (OrderedDict[str, kind], lambda: OrderedDict(pairs())),
-            (Counter[str], lambda: Counter(pick(["", "bba"]))),
-            (defaultdict[str, int], lambda: defaultdict(pick([int, list, lambda: 9]), a=1)),
-        ]
-        return pick(choices + only_in_models * in_model)
-
-    def record(self, depth, style=None):
-        style = style or self.random.choice(["dataclass", "struct", "tuple", "model"])
-        count = self.random.randint(1, 3)
-        types = {f"f{at}": self.type(depth, style == "model") for at in range(count)}
-        name, fields = f"C{len(self.classes)}", [(key, it[0]) for key, it in types.items()]
-        if style == "tuple":
-            kind = NamedTuple(name, fields)
-        elif style == "model":
-            kind = pydantic.create_model(name, last=(float, 0), **dict(fields))
-        else:
-            define = make_dataclass if style == "dataclass" else msgspec.defstruct
-            kind = define(name, [*fields, ("last", float, 0.0)])
-        self.classes.append(kind)
-
-        def make():
-            values = {key: it[1]() for key, it in types.items()}
-            if style != "tuple" and self.random.random() < 0.5:
-                values["last"] = self.random.choice([0, 0.0, -0.0, 1.0])
-            # Build pydantic models without validation, because a state machine also modifies its
-            # models without validation.
-            return kind.model_construct(**values) if style == "model" else kind(**values)
-
-        return kind, make
 
 
 def test_generated_states_and_commands_round_trip_or_are_refused(tmp_path):
@@ -228,7 +98,7 @@ def test_a_restored_pydantic_model_keeps_maxlen_dict_factory_and_private_attribu
 
 def test_error_for_a_non_constant_defaultdict_factory_names_the_field_and_a_fix():
     state = Credit()
-    state.left = defaultdict(lambda: random.randrange(9))
+    state.left = defaultdict(lambda: random.random() + 1)
     with pytest.raises(TypeError, match=r"use a dict, and `setdefault` - at `\$.left`"):
         restored(state, MsgspecCodec(Credit))
 
@@ -300,7 +170,7 @@ def test_a_class_nested_in_a_typed_dict_or_new_type_round_trips():
         (deque([1], 2), deque([1])),
         (defaultdict(list), defaultdict(set)),
         (Decimal("1.0"), Decimal("1")),
-        (time(1, tzinfo=ZONES[3]), time(1, tzinfo=timezone(timedelta(hours=-3)))),
+        (time(1, tzinfo=ZONES[3]), time(1, tzinfo=ZONES[2])),
         (deque([1]), deque([1.0])),
         (deque([0.0]), deque([-0.0])),
         (time(1, fold=1), time(1)),
@@ -628,3 +498,71 @@ def test_a_custom_codec_is_not_refused_for_harmless_differences_after_decoding()
     state[1].cents = 6
     with pytest.raises(TypeError, match="comes back as"):
         restored(state, Own())
+
+
+def test_a_defaultdict_whose_factory_depends_on_an_object_is_refused_without_a_call():
+    numbers, table = itertools.count(), defaultdict()
+    factories = (numbers.__next__, lambda: next(numbers), partial(next, numbers), table.__len__)
+    for table.default_factory in factories:
+        with pytest.raises(TypeError, match="use a dict, and `setdefault`"):
+            restored(table, MsgspecCodec())
+    assert next(numbers) == 0
+
+
+@pytest.mark.parametrize("address", list(UNKNOWN_LEAVES))
+def test_a_shared_object_stays_shared_beside_a_leaf_that_only_its_library_knows(address):
+    account = make_dataclass("Account", [("money", int)])
+    define = pydantic.create_model
+    if address is Plot:
+        define = lambda name, **fields: make_dataclass(name, fields.items())  # noqa: E731
+    card, joint = define("Card", account=account, address=address), account(1)
+    state = [card(account=joint, address=UNKNOWN_LEAVES[address][0]) for _ in range(2)]
+    after = restored(state, MsgspecCodec(card))
+    assert after == state
+    assert after[0].account is after[1].account
+
+
+def test_a_shared_object_stays_shared_if_its_model_is_defined_below_its_user(monkeypatch):
+    def program():
+        card = pydantic.create_model("Card", account="Below", __module__=__name__)
+        codec, below = MsgspecCodec(card), pydantic.create_model("Below", money=int)
+        monkeypatch.setitem(globals(), "Below", below)
+        return card, below, codec
+
+    card, below, codec = program()
+    joint = below(money=1)
+    plain = codec.encode(deque([card(account=joint), card(account=joint)]))
+    monkeypatch.delitem(globals(), "Below")
+    # This member has not made any object yet, so pydantic has not resolved the name.
+    _, below, codec = program()
+    first, second = codec.decode(plain)
+    assert first.account is second.account
+    assert first.account == below(money=1)
+
+
+def test_comparing_states_covers_what_is_stored_and_runs_no_validator():
+    calls = []
+
+    class Guest(pydantic.BaseModel):
+        name: Annotated[str, pydantic.AfterValidator(lambda it: calls.append(it) or it.lower())]
+        visits: int = pydantic.Field(0, exclude=True)
+        _rank: int = 0
+
+    class Hotel(Jobs, codec=MsgspecCodec(Guest, Shelf)):
+        def __init__(self, change):
+            self.jobs = [Guest(name="ann"), Shelf([[1]])]
+            change(*self.jobs)
+
+    changes = [
+        lambda guest, _: None,
+        lambda guest, _: setattr(guest, "name", "Ann"),
+        lambda guest, _: setattr(guest, "visits", 1),
+        lambda guest, _: setattr(guest, "_rank", 1),
+        lambda _, shelf: setattr(shelf, "loans", 1),
+    ]
+    hotels, after_a_read = list(map(Hotel, changes)), Hotel(lambda _, shelf: shelf.count)
+    calls.clear()
+    for compare in (digest_of, lambda it: describe_state(it, None)):
+        assert len(set(map(compare, hotels))) == len(hotels)
+        assert compare(after_a_read) == compare(hotels[0])
+    assert not calls

@@ -149,8 +149,13 @@ def test_without_a_codec_the_error_names_the_path_of_an_unsupported_value(tmp_pa
     [
         (None, "has no codec"),
         (MsgspecCodec(), "class Item is not among"),
-        (MsgspecCodec(make_dataclass("Item", [("count", int)])), r"no field `\$.price`"),
-        (MsgspecCodec(make_dataclass("Item", [("count", str)])), r"Expected `str`"),
+        (MsgspecCodec(make_dataclass("Item", [("count", int)])), "no field `price`"),
+        (
+            MsgspecCodec(
+                make_dataclass("Item", dict.fromkeys(("count", "price", "unit"), Any).items())
+            ),
+            "lacks the field `unit`",
+        ),
     ],
 )
 def test_a_committed_command_that_cannot_be_decoded_stops_the_member(tmp_path, codec, message):
@@ -281,10 +286,16 @@ def round_trip(value, codec):
         (Login(data=b"\xff"), r"base64.* - at `\$.logins\['a'\].data`"),
     ],
 )
-def test_a_value_that_pydantic_cannot_store_is_refused_with_its_path(login, message):
+def test_a_command_that_pydantic_cannot_store_is_refused_with_its_path(login, message):
     with pytest.raises(TypeError, match=message) as caught:
-        round_trip(Patch(logins={"a": login}), MsgspecCodec(Patch))
+        MsgspecCodec(Patch)._encode_checked(Patch(logins={"a": login}), True)
     assert "hidden" not in str(caught.value)
+
+
+def test_a_state_keeps_a_models_binary_data_but_refuses_its_secret():
+    assert round_trip(Login(data=b"\xff"), MsgspecCodec(Login)).data == b"\xff"
+    with pytest.raises(TypeError, match=r"as another value - at `\$.secret`"):
+        round_trip(Login(secret="hidden"), MsgspecCodec(Login))
 
 
 def test_a_pydantic_model_round_trips_with_its_defaults_and_its_unset_fields():

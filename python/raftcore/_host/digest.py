@@ -15,7 +15,7 @@ from typing import Any
 from .saving import saved_state
 from .state_machine import StateMachine
 from .typed.codec import Codec
-from .typed.parts import _CONTAINERS, _IMMUTABLE, _attributes, is_mutable
+from .typed.parts import _CONTAINERS, _IMMUTABLE, Attributes, _attributes, is_mutable
 
 _LONGEST_TEXT = 100
 
@@ -52,8 +52,8 @@ class _Tree:
     """Serializes values that have no reference cycles. Object identity is ignored: the string is
     the same whether a value refers to one container twice or holds two equal containers."""
 
-    def __init__(self, codec: Codec | None) -> None:
-        self._codec = codec
+    def __init__(self, codec: Codec | None, attributes: Attributes = _attributes) -> None:
+        self._codec, self._attributes = codec, attributes
         # Maps the `id()` of each value to the value and its serialized string. The string is None
         # while the value is being serialized. Holding the value keeps Python from reusing its id.
         self._known: dict[int, tuple[object, str | None]] = {}
@@ -93,7 +93,7 @@ class _Tree:
         elif issubclass(kind, list | tuple):
             label, items = kind.__qualname__, list(map(self.text, value))
         else:
-            label, items = kind.__qualname__, [self.text(_state_of(value))]
+            label, items = kind.__qualname__, [self.text(_state_of(value, self._attributes))]
         return _shortened(f"{label}({','.join(items)})")
 
 
@@ -101,8 +101,8 @@ class _Graph(_Tree):
     """Serializes a value that has reference cycles. Each list and dict gets a number, in order of
     discovery, and references are written as that number."""
 
-    def __init__(self, codec: Codec | None) -> None:
-        super().__init__(codec)
+    def __init__(self, codec: Codec | None, attributes: Attributes = _attributes) -> None:
+        super().__init__(codec, attributes)
         self._found: list[object] = []
         self._numbers: dict[int, int] = {}
 
@@ -138,23 +138,24 @@ class _TypedGraph(_Graph):
     with parent pointers."""
 
     def _is_numbered(self, value: object) -> bool:
-        return is_mutable(value)
+        return is_mutable(value.__class__)
 
 
 def _typed(value: object, codec: Codec) -> str:
-    """Serialize a value for the state digest, after a round trip through its codec. The codec's
-    output is not used directly, because the codec may write the items of a set in any order."""
-    try:
-        return _Tree(None).text(codec._as_digested(value))
-    except (TypeError, _Cycle) as error:
-        if isinstance(error, _Cycle) and codec._checks_itself():
-            with suppress(TypeError):
-                return _TypedGraph(None).whole(value)
-        # The value cannot be inspected, so use the codec's output.
-        return _Tree(None).text(codec.encode(value))
+    """Serialize a value for the state digest, as its codec stores it. The codec's output is not
+    used directly, because the codec may write the items of a set in any order."""
+    with suppress(TypeError, RecursionError):
+        stored, attributes = codec._as_digested(value)
+        try:
+            return _Tree(None, attributes).text(stored)
+        except _Cycle:
+            if codec._checks_itself():
+                return _TypedGraph(None, attributes).whole(stored)
+    # The value cannot be inspected, so use the codec's output.
+    return _Tree(None).text(codec.encode(value))
 
 
-def _state_of(value: Any) -> object:
+def _state_of(value: Any, attributes: Attributes) -> object:
     """Return the data that distinguishes an object from others of its class."""
     if isinstance(value, Enum):
         return value.value
@@ -162,7 +163,7 @@ def _state_of(value: Any) -> object:
         return str(value)
     if callable(value) and hasattr(value, "__qualname__"):
         return value.__qualname__
-    if (fields := _attributes(value)) is not None:
+    if (fields := attributes(value)) is not None:
         return fields
     # Fall back to `__reduce_ex__`, which returns the state that `copy.copy` would copy.
     parts: list[Any] = list(value.__reduce_ex__(4))

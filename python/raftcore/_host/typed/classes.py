@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import copy
 import dataclasses
 import inspect
+import threading
 import typing
 from collections.abc import Iterator
 from contextlib import suppress
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum
+from functools import cached_property
 from typing import Any
 from uuid import UUID
 
@@ -21,12 +24,16 @@ from .parts import is_model
 _STANDARD = (date, datetime, time, timedelta, Decimal, UUID)
 # Modules whose classes pydantic serializes natively.
 _LEAF_MODULES = ("pydantic", "pydantic_core", "pathlib", "ipaddress", "fractions", "re")
+# pydantic's `model_rebuild` is not thread-safe.
+_REBUILDING = threading.Lock()
 
 
 class Classes:
-    """The classes passed to the codec, and the classes in their field annotations."""
+    """The classes passed to the codec, and the classes in their field annotations. Release 0.1.3
+    finds the same ones, so more classes may be added only to `extended`."""
 
     def __init__(self, classes: tuple[type, ...], named: dict[str, type]) -> None:
+        self.is_extended = False
         self.names: dict[type, str] = {}
         #: Types such as URLs, which only pydantic can serialize. They are collected from the fields
         #: of the registered models.
@@ -48,6 +55,30 @@ class Classes:
         # Sort subclasses first, so that a value matches its most specific class.
         self.leaves = dict(sorted(self.leaves.items(), key=lambda it: (-len(it[1].__mro__), it[0])))
 
+    @cached_property
+    def extended(self) -> Classes:
+        """These classes and those that can be found only later, such as a model that is defined
+        below the model that uses it."""
+        more = copy.deepcopy(self)
+        more.is_extended = True
+        pending: list[Any] = list(self.names)
+        # `pending` grows during this iteration.
+        for kind in pending:
+            with _REBUILDING, suppress(Exception):
+                if is_model(kind):
+                    kind.model_rebuild(raise_errors=False)
+                for part in (it for field in _annotations(kind) for it in _classes_in(field, [])):
+                    if part in pending:
+                        continue
+                    if _is_supported(part):
+                        pending.append(part)
+                    elif is_leaf(part) or hasattr(part, "__get_pydantic_core_schema__"):
+                        more.leaves.setdefault(part.__name__, part)
+            for name in (kind.__name__, kind.__qualname__):
+                if more._classes.setdefault(name, kind) is kind:
+                    more.names.setdefault(kind, name)
+        return more
+
     def _add_all(self, pending: list[type]) -> list[type]:
         """Register the `pending` classes and, recursively, the classes that their field annotations
         name directly. Return the classes found by also expanding type aliases and TypedDicts. The
@@ -68,7 +99,7 @@ class Classes:
                 for part in _classes_in(field, []):
                     if _is_supported(part):
                         behind_names.append(part)
-                    elif is_model(kind) and part.__module__.partition(".")[0] in _LEAF_MODULES:
+                    elif is_model(kind) and is_leaf(part):
                         self.leaves[part.__name__] = part
         return behind_names
 
@@ -89,6 +120,11 @@ class Classes:
                 "pass one of them by keyword, under another name"
             )
         self.names.setdefault(kind, name)
+
+
+def is_leaf(kind: type) -> bool:
+    """Return whether pydantic serializes a class natively, such as a path or a URL."""
+    return kind.__module__.partition(".")[0] in _LEAF_MODULES
 
 
 def _is_supported(kind: Any) -> bool:

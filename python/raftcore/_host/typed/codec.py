@@ -10,6 +10,8 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
+    from .parts import Attributes
+
 #: Whether the value being encoded is part of a command. The application's own codec may wrap
 #: another codec; as a context variable, the flag also reaches that inner codec.
 IS_COMMAND = ContextVar("is_command", default=False)
@@ -44,9 +46,9 @@ class Codec:
         try:
             plain = self.encode(value)
             if not self._checks_itself():
-                from .compare import check_same_behaviour  # noqa: PLC0415
+                from .compare import check_identical  # noqa: PLC0415
 
-                check_same_behaviour(value, self.decode(plain))
+                check_identical(value, self.decode(plain))
         except Exception as error:
             name = type(value).__qualname__
             cure = "Give" if self._checks_itself() else "Make the codec keep it exactly, or give"
@@ -63,10 +65,12 @@ class Codec:
         `encode` also accepts a `WholeState`, which wraps a whole state as one value."""
         return False
 
-    def _as_digested(self, value: object) -> object:
-        """Return the form of `value` to hash for a state digest: the value as it would be after a
-        restore."""
-        return self.decode(self.encode(value))
+    def _as_digested(self, value: object) -> tuple[object, Attributes]:
+        """Return `value` as it would be after a restore, for comparing states, and the function
+        that gives the attributes to compare for each object in it."""
+        from .parts import _attributes  # noqa: PLC0415
+
+        return self.decode(self.encode(value)), _attributes
 
 
 class WholeState:

@@ -4,13 +4,10 @@ from __future__ import annotations
 
 import copy
 import reprlib
-import struct
 from collections import defaultdict, deque
 from collections.abc import Callable
-from datetime import datetime, time, tzinfo
+from datetime import datetime, time, timezone, tzinfo
 from decimal import Decimal
-from enum import Enum
-from functools import cached_property
 from types import FunctionType
 from typing import Any
 
@@ -19,6 +16,8 @@ from .parts import (
     _IMMUTABLE,
     _SIMPLE,
     _attributes,
+    caches_of,
+    has_fields,
     is_model,
     is_mutable,
     other_attributes,
@@ -47,9 +46,8 @@ _Difference = tuple[str, object, object] | None
 
 
 class Constant:
-    """A factory for a decoded defaultdict. A function such as `lambda: 0` cannot be stored. If
-    `is_constant` can prove that it always returns the same value, `exact.py` stores that value
-    instead. This class turns the value back into a factory."""
+    """A factory for a decoded defaultdict. A function such as `lambda: 0` cannot be stored, so
+    the exact form stores its result instead. This class turns the result back into a factory."""
 
     def __init__(self, value: object) -> None:
         self.value = value
@@ -59,38 +57,27 @@ class Constant:
         return copy.deepcopy(self.value)
 
 
-class _Missing:
-    def __repr__(self) -> str:
-        return "nothing"
+_MISSING = object()
+# Stands in a `_Difference` for a decoded object that is not shared as the original was.
+_UNSHARED = object()
 
 
-_MISSING = _Missing()
-
-
-def check_identical(
-    before: object, after: object, *, keeps_sharing: bool = False, has_only_fields: bool = False
-) -> None:
+def check_identical(before: object, after: object, *, keeps_sharing: bool = False) -> None:
     """Raise ValueError if `before` and `after` differ in type or behaviour at any depth. The error
     gives the path to the first difference."""
-    _check(_Identity(keeps_sharing, has_only_fields).difference(before, after))
-
-
-def check_same_behaviour(before: object, after: object) -> None:
-    """Like `check_identical`, but time zones with the same fixed UTC offset count as identical even
-    if their classes differ."""
-    _check(_Behaviour(False, False).difference(before, after))
+    _check(_Comparison(is_exact=True, keeps_sharing=keeps_sharing).difference(before, after))
 
 
 def is_identical(before: object, after: object, *, keeps_sharing: bool = True) -> bool:
     """Return whether `before` and `after`, and all values nested in them, have the same types and
     behaviour."""
-    return _Identity(keeps_sharing, False).difference(before, after) is None
+    return not _Comparison(is_exact=True, keeps_sharing=keeps_sharing).difference(before, after)
 
 
 def check_equal(before: object, after: object) -> None:
     """Raise ValueError unless the fields of `before` and `after` have equal values of the same
     types. An int may become an equal float."""
-    _check(_Equality().difference(before, after))
+    _check(_Comparison(is_exact=False).difference(before, after))
 
 
 def _check(found: _Difference) -> None:
@@ -103,24 +90,29 @@ def _check(found: _Difference) -> None:
 
 
 def _show(value: object) -> str:
+    if value is _MISSING or value is _UNSHARED:
+        return "nothing" if value is _MISSING else "an object that is no longer shared as before"
     short = reprlib.Repr()
     short.maxother = 120
-    return "nothing" if value is _MISSING else f"{type(value).__qualname__} {short.repr(value)}"
+    return f"{type(value).__qualname__} {short.repr(value)}"
 
 
 def _below(step: str, found: _Difference) -> _Difference:
     return found and (step + found[0], found[1], found[2])
 
 
-class _Equality:
-    """Compares two values part by part, checking the type and `==` equality of each part."""
+class _Comparison:
+    """Compares two values part by part. With `is_exact`, it compares all that an application can
+    observe, except the order of sets and the class and name of a time zone with a fixed offset.
+    Otherwise it compares the types and `==` equality of the fields."""
 
-    _keeps_sharing = False
-
-    def __init__(self) -> None:
+    def __init__(self, *, is_exact: bool, keeps_sharing: bool = False) -> None:
+        self._is_exact, self._keeps_sharing = is_exact, keeps_sharing
         # The pairs of objects already compared, keyed by their `id()`s. The dict holds both
         # objects, so that Python does not reuse their ids.
         self._pairs: dict[tuple[int, int], tuple[object, object]] = {}
+        self._copies: dict[int, int] = {}
+        self._originals: dict[int, int] = {}
 
     def difference(self, before: Any, after: Any) -> _Difference:
         kind = before.__class__
@@ -128,44 +120,60 @@ class _Equality:
             return None
         here = ("", before, after)
         if kind is not after.__class__:
-            return None if self._may_become(before, after) else here
+            may_become = not self._is_exact and kind is int and after.__class__ is float
+            return None if may_become and before == after else here
         if kind in _SIMPLE or issubclass(kind, _IMMUTABLE):
             return None if self._is_same_leaf(before, after) else here
-        if kind in _CONTAINERS and not (before or after or self._keeps_sharing):
-            return None
         if (id(before), id(after)) in self._pairs:
             return None
         self._pairs[id(before), id(after)] = (before, after)
+        if self._keeps_sharing and is_mutable(kind):
+            made = self._copies.setdefault(id(before), id(after))
+            if made != id(after) or self._originals.setdefault(made, id(before)) != id(before):
+                return "", before, _UNSHARED
         return self._of_compound(before, after)
 
     def _of_compound(self, before: Any, after: Any) -> _Difference:
-        kind, here = before.__class__, ("", before, after)
+        kind = before.__class__
         if issubclass(kind, (set, frozenset)):
             return self._of_sets(before, after)
-        if (fields := _attributes(before)) is not None:
-            return self._of_records(before, after, fields)
-        if not issubclass(kind, _COLLECTIONS):
-            return None if self._is_same_object(before, after) else here
+        if is_model(kind) and before.model_fields_set != after.model_fields_set:
+            return ".model_fields_set", before.model_fields_set, after.model_fields_set
+        if has_fields(kind):
+            return self._of_attributes(before, after)
+        if kind in _CONTAINERS:
+            return self._of_items(before, after)
+        if issubclass(kind, _COLLECTIONS):
+            return self._of_items(before, after) or self._of_attributes(before, after)
+        return None if self._is_same_object(before, after) else ("", before, after)
+
+    def _of_items(self, before: Any, after: Any) -> _Difference:
         for (step, argument, one), (_, _, other) in zip(parts(before), parts(after), strict=False):
             if found := self.difference(one, other):
                 return _below(step.format(argument), found)
-        return None if len(before) == len(after) else here
+        return None if len(before) == len(after) else ("", before, after)
 
-    def _of_records(self, before: Any, after: Any, fields: dict[str, Any]) -> _Difference:
-        kind = before.__class__
-        for name in fields.keys() - kind.model_fields.keys() if is_model(kind) else ():
-            # A pydantic model stores a computed `cached_property` among its fields. If `before` has
-            # such a value, compute it in `after` as well, so that both objects have the same
-            # fields.
-            if isinstance(getattr(kind, name, None), cached_property):
-                getattr(after, name)
-        others = _attributes(after) or {}
-        for name, one in fields.items():
-            if found := self.difference(one, others.get(name, _MISSING)):
+    def _of_attributes(self, before: Any, after: Any) -> _Difference:
+        _fill_caches(before, after)
+        old, new = self._attributes(before), self._attributes(after)
+        caches = caches_of(before.__class__)
+        for name in old | new:
+            one, other = old.get(name, _MISSING), new.get(name, _MISSING)
+            # A defaultdict whose factory returns a constant is decoded with a `Constant`.
+            if other.__class__ is Constant or (one is _MISSING and name in caches):
+                continue
+            if found := self.difference(one, other):
                 return _below(f".{name}", found)
-        if is_model(before.__class__) and before.model_fields_set != after.model_fields_set:
-            return ".model_fields_set", before.model_fields_set, after.model_fields_set
-        return None if len(fields) == len(others) else ("", before, after)
+        return None
+
+    def _attributes(self, value: Any) -> dict[str, Any]:
+        found = _attributes(value) or {}
+        if not self._is_exact:
+            return found
+        for kind, name in ((deque, "maxlen"), (defaultdict, "default_factory")):
+            if issubclass(value.__class__, kind):
+                found[name] = getattr(value, name)
+        return found | other_attributes(value, found)
 
     def _of_sets(self, before: Any, after: Any) -> _Difference:
         if before != after:
@@ -178,102 +186,44 @@ class _Equality:
                 return _below(f"{{{item!r}}}", found)
         return None
 
-    def _may_become(self, before: Any, after: Any) -> bool:
-        return before.__class__ is int and after.__class__ is float and before == after
-
     def _is_same_leaf(self, before: Any, after: Any) -> bool:
-        if isinstance(before, datetime | time) and before.tzinfo and after.tzinfo:
-            # Equal times can still have different kinds of time zone. If a named zone is decoded as
-            # a fixed UTC offset, date arithmetic gives different results. To detect that, also
-            # compare `utcoffset(None)`, which returns None for a named zone.
-            offsets = (before.tzinfo.utcoffset(None), after.tzinfo.utcoffset(None))
-            return bool(before == after) and offsets[0] == offsets[1]
-        # Also compare the reprs, because NaN is not equal to itself.
-        return bool(before == after) or repr(before) == repr(after)
+        if isinstance(before, float | Decimal):
+            # Only the text shows the sign of zero and the exponent, and is the same for NaN.
+            return repr(before) == repr(after) or (not self._is_exact and before == after)
+        if isinstance(before, datetime | time):
+            return not self.difference(self._clock(before), self._clock(after))
+        return bool(before == after)
+
+    def _clock(self, value: datetime | time) -> tuple[object, ...]:
+        """Return what distinguishes a time. Date arithmetic differs between a named time zone and
+        the fixed offset that it has at that time."""
+        zone = value.tzinfo
+        if not self._is_exact:
+            return value.isoformat(), fixed_zone(zone)
+        return value.isoformat(), fixed_zone(zone) or zone, value.fold
 
     def _is_same_object(self, before: Any, after: Any) -> bool:
-        return before is after or (before == after) is True or bool(self._same_state(before, after))
-
-    def _same_state(self, before: Any, after: Any) -> bool | None:
-        """Compare the internal states of two objects. Return None if they are not accessible."""
+        if before is after or (not self._is_exact and (before == after) is True):
+            return True
+        _fill_caches(before, after)
         try:
             old, new = _state(before), _state(after)
         except TypeError:
-            return None
-        return self.difference(old, new) is None
+            # Only `==` can compare objects that do not expose their state.
+            return (before == after) is True
+        return not self.difference(old, new)
 
 
-class _Identity(_Equality):
-    """Compares two values in every way that an application can observe, except the iteration order
-    of sets."""
+def fixed_zone(zone: object) -> timezone | None:
+    """Return the standard library's equivalent of a time zone, if it has a fixed offset."""
+    offset = zone.utcoffset(None) if isinstance(zone, tzinfo) else None
+    return None if offset is None else timezone(offset)
 
-    def __init__(self, keeps_sharing: bool, has_only_fields: bool) -> None:
-        super().__init__()
-        self._keeps_sharing, self._has_only_fields = keeps_sharing, has_only_fields
-        self._copies: dict[int, int] = {}
-        self._originals: dict[int, int] = {}
 
-    def _of_compound(self, before: Any, after: Any) -> _Difference:
-        kind, here = before.__class__, ("", before, after)
-        if self._keeps_sharing and is_mutable(before):
-            made = self._copies.setdefault(id(before), id(after))
-            if made != id(after) or self._originals.setdefault(made, id(before)) != id(before):
-                return "", before, _Copy()
-        if issubclass(kind, deque) and before.maxlen != after.maxlen:
-            return ".maxlen", before.maxlen, after.maxlen
-        if issubclass(kind, defaultdict) and not _is_same_factory(before, after):
-            return ".default_factory", before.default_factory, after.default_factory
-        if found := super()._of_compound(before, after):
-            return found
-        if kind not in _CONTAINERS and issubclass(kind, _COLLECTIONS):
-            return self._of_other_attributes(before, after, {}) and here
-        return None
-
-    def _of_records(self, before: Any, after: Any, fields: dict[str, Any]) -> _Difference:
-        found = super()._of_records(before, after, fields)
-        return found or self._of_other_attributes(before, after, fields)
-
-    def _of_other_attributes(self, before: Any, after: Any, fields: dict[str, Any]) -> _Difference:
-        old, new = other_attributes(before, fields), other_attributes(after, fields)
-        if self._has_only_fields or not (old or new):
-            return None
-        for name in old | new:
-            is_cache = isinstance(getattr(before.__class__, name, None), cached_property)
-            if is_cache and name not in old:
-                continue
-            other = getattr(after, name) if is_cache else new.get(name, _MISSING)
-            if found := self.difference(old.get(name, _MISSING), other):
-                return _below(f".{name}", found)
-        return None
-
-    def _may_become(self, before: Any, after: Any) -> bool:
-        return False
-
-    def _is_same_leaf(self, before: Any, after: Any) -> bool:
-        kind = before.__class__
-        if kind is float:
-            return struct.pack("d", before) == struct.pack("d", after)
-        if kind in _SIMPLE or issubclass(kind, Enum):
-            return before is after or bool(before == after)
-        if issubclass(kind, Decimal):
-            return str(before) == str(after)
-        if issubclass(kind, datetime | time):
-            if before.fold != after.fold or before.tzname() != after.tzname():
-                return False
-            if self.difference(before.tzinfo, after.tzinfo):
-                return False
-            return bool(before.replace(tzinfo=None) == after.replace(tzinfo=None))
-        return bool(before == after)
-
-    def _is_same_object(self, before: Any, after: Any) -> bool:
-        if before is after:
-            return True
-        if (is_same := self._same_state(before, after)) is not None:
-            return is_same
-        # These objects do not expose their state, so only `==` can compare them. Skip that test if
-        # `has_only_fields` is set. The caller (`check_repeatable`) then compares two decodings of
-        # the same data, only to find fields whose defaults are not constant.
-        return self._has_only_fields or (before == after) is True
+def _fill_caches(before: object, after: object) -> None:
+    """Compute in `after` each `cached_property` that is computed in `before`."""
+    for name in caches_of(before.__class__).intersection(getattr(before, "__dict__", ())):
+        getattr(after, name)
 
 
 def _state(value: Any) -> object:
@@ -290,38 +240,3 @@ def _state(value: Any) -> object:
     if isinstance(copied, str):
         return copied
     return copied[:3], [list(it or ()) for it in copied[3:5]]
-
-
-class _Behaviour(_Identity):
-    """Compares a value with its copy after a round trip through an application's own codec. A
-    difference found here makes the snapshot fail, so harmless differences must not count. Unlike
-    `_Identity`, this class accepts another time zone class with the same fixed offset. It also
-    computes cached properties that the decoded object lacks before comparing."""
-
-    def difference(self, before: Any, after: Any) -> _Difference:
-        if isinstance(before, tzinfo) and isinstance(after, tzinfo):
-            offset = before.utcoffset(None)
-            # Two time zones with the same fixed offset count as equal. Their names need no check
-            # here, because `_is_same_leaf` already checks them for each datetime.
-            if offset is not None and offset == after.utcoffset(None):
-                return None
-        return super().difference(before, after)
-
-    def _is_same_object(self, before: Any, after: Any) -> bool:
-        for name in getattr(before, "__dict__", ()):
-            if isinstance(getattr(before.__class__, name, None), cached_property):
-                getattr(after, name)
-        return super()._is_same_object(before, after)
-
-
-class _Copy:
-    def __repr__(self) -> str:
-        return "that is no longer shared as before"
-
-
-def _is_same_factory(before: Any, after: Any) -> bool:
-    old, new = before.default_factory, after.default_factory
-    # A defaultdict's factory may be a function that returns a constant. `exact.py` then stores only
-    # the constant, and the decoded defaultdict gets a `Constant` object as its factory. So treat a
-    # `Constant` as equal to the original factory.
-    return isinstance(new, Constant) or is_identical(old, new)

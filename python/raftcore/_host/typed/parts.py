@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from datetime import date, time, timedelta
 from decimal import Decimal
 from enum import Enum
+from functools import cached_property
 from types import MemberDescriptorType
 from typing import Any, TypeVar
 from uuid import UUID
@@ -16,6 +17,9 @@ from uuid import UUID
 _SIMPLE = frozenset({type(None), bool, int, float, str, bytes})
 _IMMUTABLE = (Enum, Decimal, UUID, date, time, timedelta)
 _CONTAINERS = (list, tuple, dict, set, frozenset)
+
+#: A function that returns the attributes of a dataclass, Struct or model, and otherwise None.
+Attributes = Callable[[Any], dict[str, Any] | None]
 
 _Result = TypeVar("_Result")
 
@@ -41,8 +45,17 @@ def _attributes(value: Any) -> dict[str, Any] | None:
     if (names := _field_names(kind)) is not None:
         return {name: getattr(value, name) for name in names}
     if is_model(kind):
-        return dict(value) | (value.__pydantic_private__ or {})
+        own: dict[str, Any] = value.__dict__
+        public = {name: it for name, it in own.items() if name[0] != "_"}
+        for more in (value.__pydantic_extra__, value.__pydantic_private__):
+            public.update(more or ())
+        return public
     return None
+
+
+def has_fields(kind: type) -> bool:
+    """Return whether a class is a dataclass, a msgspec Struct or a pydantic model."""
+    return is_model(kind) or _field_names(kind) is not None
 
 
 @per_type
@@ -56,6 +69,13 @@ def _field_names(kind: Any) -> tuple[str, ...] | None:
 def is_model(kind: Any) -> bool:
     """Return whether a class is a pydantic model, without importing pydantic."""
     return hasattr(kind, "model_validate_json")
+
+
+@per_type
+def caches_of(kind: type) -> set[str]:
+    """Return the names of a class's cached properties."""
+    members = (pair for base in kind.__mro__ for pair in vars(base).items())
+    return {name for name, it in members if isinstance(it, cached_property)}
 
 
 def other_attributes(value: Any, fields: dict[str, Any]) -> dict[str, Any]:
@@ -116,14 +136,9 @@ def _search(value: Any, path: str, is_open: dict[int, bool]) -> Iterator[tuple[s
         is_open[id(value)] = False
 
 
-def walk(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
-    """Yield a value and every object nested in it, each with its path. Items of sets are skipped,
-    so that the paths are the same in all processes."""
-    yield path, value
-    if value.__class__ in _SIMPLE or issubclass(value.__class__, set | frozenset):
-        return
-    for at, (step, name, item) in enumerate(parts(value)):
-        yield from walk(item, f"{path}.{name if step == '.{}' else at}")
+def walk(value: object) -> Iterator[Any]:
+    """Yield a value and every object nested in it."""
+    return (part for _, part, _ in _search(value, "", {}))
 
 
 def copied_part(state: object, *, is_kept_within: bool) -> object | None:
@@ -149,7 +164,7 @@ def copied_part(state: object, *, is_kept_within: bool) -> object | None:
         kind = value.__class__
         if kind in _SIMPLE or isinstance(value, _IMMUTABLE):
             continue
-        if is_mutable(value):
+        if is_mutable(kind):
             if id(value) in owners:
                 is_own = owners[id(value)] is owner or (
                     owners[id(value)] is None and value is owner
@@ -173,12 +188,12 @@ def copied_part(state: object, *, is_kept_within: bool) -> object | None:
 
 
 def _has_parts(value: object) -> bool:
-    return isinstance(value, (*_CONTAINERS, deque)) or _attributes(value) is not None
+    return isinstance(value, (*_CONTAINERS, deque)) or has_fields(value.__class__)
 
 
-def is_mutable(value: Any) -> bool:
-    """Return whether a value is mutable, so that sharing it differs from copying it."""
-    kind = value.__class__
+@per_type
+def is_mutable(kind: Any) -> bool:
+    """Return whether a class's objects are mutable, so that sharing differs from copying."""
     if issubclass(kind, tuple | frozenset):
         return False
     if (options := getattr(kind, "__dataclass_params__", None)) is not None:

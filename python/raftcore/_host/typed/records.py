@@ -4,53 +4,92 @@ from __future__ import annotations
 
 import copy
 import dataclasses
-from collections.abc import Callable, Collection
+import time
+from collections.abc import Collection
 from contextlib import suppress
+from functools import cached_property
 from typing import Any
 
 import msgspec
 
 from .compare import is_identical
-from .defaults import computed_defaults, is_constant, is_varying
-from .hooks import assigned_by, run_again
+from .hooks import names_used_by, run_again
 from .parts import _SIMPLE, is_model, other_attributes, per_type
 
-NO_DEFAULT: Any = object()
+# The time between the two calls of a default factory, so that a factory that reads a clock gives
+# two different results.
+_CLOCK_SECONDS = 0.001
 
 
 class Field:
-    """A field of a dataclass, named tuple, msgspec Struct or pydantic model."""
+    """A field of a dataclass, named tuple, msgspec Struct or pydantic model, or a model's private
+    attribute. `info` is what the class's own library reports about it."""
 
-    def __init__(self, name: str, default: Any, factory: Any, key: str | None = None) -> None:
-        self.name = name
+    def __init__(self, kind: type, name: str, info: Any) -> None:
+        self._kind, self.name = kind, name
         #: The key under which msgspec or pydantic serializes the field.
-        self.key = key or name
-        self.factory: Callable[..., Any] | None = factory if callable(factory) else None
-        self.has_default = self.factory is not None or default is not NO_DEFAULT
-        self.is_varying = self.factory is not None and is_varying(factory)
-        #: The field's default value. It is `NO_DEFAULT` if the field has none, or if a default
-        #: factory might return varying values.
-        self.constant = default if self.factory is None else NO_DEFAULT
-        if self.factory is not None and is_constant(factory):
-            # Ignore a failure of this call: a pydantic default factory may require the other fields
-            # as its argument.
-            with suppress(Exception):
-                self.constant = factory()
-        #: The default after pydantic's type conversion, such as 0.0 for 0.
-        self.converted = NO_DEFAULT
+        self.key: str = getattr(info, "encode_name", name)
+        # A dataclass may have `pydantic.Field(...)` as a default.
+        self._info = info = info.default if type(info.default).__name__ == "FieldInfo" else info
+        self._factory: Any = info.default_factory if callable(info.default_factory) else None
+        self._is_constant = self._factory is None
+        self.has_default = self._factory is not None or not _means_no_default(info.default)
+        #: Whether pydantic may need the field to choose among the classes of a union.
+        self.is_tag = "Literal" in repr(getattr(info, "annotation", None))
+
+    def default(self, earlier: dict[str, Any]) -> Any:
+        """Return the default for an object whose `earlier` fields are known. Raise TypeError if
+        there is none, or if it would differ between members."""
+        if not self.has_default:
+            raise TypeError(f"the stored {self._kind.__name__} lacks the field `{self.name}`")
+        value = self._new_default(earlier)
+        if not self._is_constant:
+            time.sleep(_CLOCK_SECONDS)
+            if not is_identical(value, self._new_default(earlier), keeps_sharing=False):
+                raise varying_default(self._kind, f"`{self.name}`")
+            self._is_constant = True
+        config = getattr(self._kind, "model_config", {})
+        if getattr(self._info, "validate_default", None) or config.get("validate_default"):
+            return self._converted(value)
+        return value
+
+    def _new_default(self, earlier: dict[str, Any]) -> Any:
+        if getattr(self._info, "default_factory_takes_validated_data", False):
+            return self._factory(earlier)
+        if self._factory is not None:
+            return self._factory()
+        # pydantic gives each object a copy of a mutable default.
+        is_pydantic = hasattr(self._info, "get_default")
+        return self._info.get_default() if is_pydantic else self._info.default
+
+    def _converted(self, value: Any) -> Any:
+        """Return `value` as pydantic converts it to the field's type, such as 0.0 for 0."""
+        with suppress(Exception):
+            return adapter(self._info.annotation).validate_python(value)
+        return value
 
     def is_default(self, value: Any) -> bool:
-        """Return whether `value` is identical to this field's constant default value."""
-        default = self.converted if value.__class__ is self.converted.__class__ else self.constant
-        if value.__class__ is not default.__class__:
+        """Return whether `value` is identical to this field's constant default."""
+        kind = value.__class__
+        # A factory of numbers or strings may hand out ids, so it must not be called for this.
+        if self._factory and kind in (int, str) and self._factory is not kind:
             return False
-        if value is default:
-            return True
-        if value.__class__ in (list, dict, set) and not (value and default):
+        if kind not in self._constants:
+            return False
+        default = self._constants[kind]
+        if kind in (list, dict, set) and not (value and default):
             return not (value or default)
-        if value.__class__ in _SIMPLE and value != default:
+        if kind in _SIMPLE and value != default:
             return False
-        return is_identical(value, default)
+        return value is default or is_identical(value, default)
+
+    @cached_property
+    def _constants(self) -> dict[type, Any]:
+        """The constant default, as it is given and as pydantic converts it, by type."""
+        with suppress(Exception):
+            default = self.default({})
+            return {it.__class__: it for it in (self._converted(default), default)}
+        return {}
 
 
 class Record:
@@ -61,41 +100,16 @@ class Record:
         self.is_model = is_model(kind)
         self.is_struct = hasattr(kind, "__struct_fields__")
         self.is_tuple = hasattr(kind, "_field_defaults")
-        self.fields = {field.name: field for field in _fields(kind)}
-        self.constants = [it for it in self.fields.values() if it.constant is not NO_DEFAULT]
-        #: The names of the fields whose defaults are the same in every process. Such a field can be
-        #: omitted from the encoding when it equals its default.
-        self.literals = {it.name for it in self.constants}
-        self.literals -= computed_defaults(kind) if self.literals else frozenset[str]()
+        self.fields = {name: Field(kind, name, it) for name, it in _fields(kind).items()}
+        private = getattr(kind, "__private_attributes__", {})
+        self.private = {name: Field(kind, name, it) for name, it in private.items()}
         #: Whether this model has a custom serializer for any of its parts.
         self.has_serializer = self.is_model and _has_serializer(kind.__pydantic_core_schema__)
-        self.hook: Any = getattr(kind, "__post_init__", None)
-        config = kind.__struct_config__ if self.is_struct else None
-        #: Whether the codec must also store instances in the "exact form" (see `exact.py`). That
-        #: form records each attribute with its name and type, so decoding can set it directly. The
-        #: usual decoding calls the class instead. That call may run application code, or fail after
-        #: a field is added to the class.
-        self.needs_exact_form = self.hook is not None or self.is_tuple
-        if config is not None:
-            self.needs_exact_form |= config.array_like or config.forbid_unknown_fields
-            # With `omit_defaults`, msgspec does not store a field that equals its default. A later
-            # version of the application may change the default, and would then decode a different
-            # value. So use the format of `exact.py`, which stores such fields.
-            self.needs_exact_form |= config.omit_defaults
+        self._hook: Any = getattr(kind, "__post_init__", None)
         if self.is_model:
-            self.hook = kind.model_post_init if kind.__pydantic_post_init__ else None
-            self.needs_exact_form = _has_code_or_rules(kind.__pydantic_core_schema__)
-            # pydantic leaves excluded fields out of its output, so only the format of `exact.py`
-            # can preserve them.
-            for name, info in kind.model_fields.items():
-                self.needs_exact_form |= bool(info.exclude)
-                field = self.fields[name]
-                field.converted = _converted(info.annotation, field.constant)
-                # A field that equals its default is normally omitted. But the decoder may need a
-                # `Literal` field to choose between the classes of a union, so always keep it.
-                if "Literal" in repr(info.annotation):
-                    self.literals.discard(name)
-        self.assigned_by_hook = assigned_by(self.hook, kind)
+            self._hook = kind.model_post_init if kind.__pydantic_post_init__ else None
+        #: The names that `__post_init__` uses.
+        self.hook_names = names_used_by(self._hook, kind)
 
     def others(self, value: Any) -> dict[str, Any]:
         """Return the attributes of `value` that its class does not declare as fields."""
@@ -122,12 +136,11 @@ class Record:
     def assign(self, value: Any, attributes: dict[str, Any]) -> None:
         """Set attributes, even on a frozen object."""
         if self.is_model:
-            private = self.kind.__private_attributes__
             hidden: dict[str, Any] = value.__pydantic_private__ or {}
-            if private:
+            if self.private:
                 object.__setattr__(value, "__pydantic_private__", hidden)
             for name, item in attributes.items():
-                (hidden if name in private else vars(value))[name] = item
+                (hidden if name in self.private else vars(value))[name] = item
             return
         assign = msgspec.structs.force_setattr if self.is_struct else object.__setattr__
         for name, item in attributes.items():
@@ -138,30 +151,20 @@ class Record:
         their defaults."""
         fields: dict[str, Any] = {}
         for name, field in self.fields.items():
-            if name in stored:
-                fields[name] = stored[name]
-            elif not field.has_default:
-                raise TypeError(f"the stored {self.kind.__name__} lacks the field `{name}`")
-            elif field.is_varying:
-                raise varying_default(self.kind, name)
-            elif self.is_model:
-                info = self.kind.model_fields[name]
-                fields[name] = info.get_default(call_default_factory=True, validated_data=fields)
-            else:
-                fields[name] = field.factory() if field.factory else field.constant
+            fields[name] = stored[name] if name in stored else field.default(fields)
         return fields
 
-    def run_hook(self, value: Any, stored: Collection[str]) -> None:
-        """Run `__post_init__` to recreate the attributes that are not in `stored`."""
-        if self.hook is not None:
-            run_again(self.hook, value, *([None] if self.is_model else []), stored=stored)
+    def run_hook(self, value: Any, needed: Collection[str]) -> None:
+        """Run `__post_init__`, which must create the `needed` attributes."""
+        if self._hook is not None:
+            run_again(self._hook, value, *([None] if self.is_model else []), needed=needed)
 
 
-def varying_default(kind: type, name: str) -> TypeError:
+def varying_default(kind: type, field: str) -> TypeError:
     """Return the error for a stored value that lacks a field. The field's default cannot be used,
     because it would differ between members."""
     return TypeError(
-        f"the stored {kind.__name__} lacks the field `{name}`, whose default varies: give it a "
+        f"the stored {kind.__name__} lacks the field {field}, whose default varies: give it a "
         "constant default, and pass the value where the object is made"
     )
 
@@ -174,54 +177,20 @@ def record_of(kind: Any) -> Record | None:
     return Record(kind) if is_model(kind) or any(hasattr(kind, it) for it in marks) else None
 
 
-def _fields(kind: Any) -> list[Field]:
-    def default(value: Any, none: Any) -> Any:
-        return NO_DEFAULT if value is none else value
-
+def _fields(kind: Any) -> dict[str, Any]:
     if is_model(kind):
-        return [
-            Field(name, NO_DEFAULT if it.is_required() else it.default, it.default_factory)
-            for name, it in kind.model_fields.items()
-        ]
+        return dict(kind.model_fields)
     if issubclass(kind, msgspec.Struct):
-        return [
-            Field(
-                it.name, default(it.default, msgspec.NODEFAULT), it.default_factory, it.encode_name
-            )
-            for it in msgspec.structs.fields(kind)
-        ]
+        return {it.name: it for it in msgspec.structs.fields(kind)}
     if dataclasses.is_dataclass(kind):
-        return [
-            Field(it.name, default(it.default, dataclasses.MISSING), it.default_factory)
-            for it in dataclasses.fields(kind)
-        ]
-    return [Field(name, kind._field_defaults.get(name, NO_DEFAULT), None) for name in kind._fields]
+        return {it.name: it for it in dataclasses.fields(kind)}
+    defaults = dict.fromkeys(kind._fields, dataclasses.MISSING) | kind._field_defaults
+    return {name: dataclasses.field(default=it) for name, it in defaults.items()}
 
 
-def _converted(annotation: Any, default: Any) -> Any:
-    """Convert a field's default value to the field's annotated type, without running the
-    application's code."""
-    if default is not NO_DEFAULT and default is not None and default.__class__ is not annotation:
-        with suppress(Exception):
-            if not _has_code_or_rules(adapter(annotation).core_schema):
-                value = adapter(annotation).validate_python(default)
-                return NO_DEFAULT if value.__class__ is default.__class__ else value
-    return NO_DEFAULT
-
-
-def _has_code_or_rules(schema: Any) -> bool:
-    """Whether pydantic does more than check and convert the declared fields for this schema. It may
-    call custom functions, such as validators. It may compare a value with the clock, as for
-    `FutureDate`. Or it may keep or forbid unknown fields, instead of ignoring them."""
-    if schema.__class__ in (list, tuple):
-        return any(map(_has_code_or_rules, schema))
-    if schema.__class__ is not dict:
-        return False
-    if any(schema.get(key) for key in ("function", "now_op", "post_init", "custom_init")):
-        return True
-    if schema.get("extra_fields_behavior", "ignore") != "ignore":
-        return True
-    return any(_has_code_or_rules(part) for key, part in schema.items() if key != "metadata")
+def _means_no_default(default: object) -> bool:
+    is_undefined = type(default).__name__ == "PydanticUndefinedType"
+    return is_undefined or default is dataclasses.MISSING or default is msgspec.NODEFAULT
 
 
 def _has_serializer(schema: Any) -> bool:

@@ -1,5 +1,5 @@
-"""Decodes a stored value that has become invalid. The value passed the application's validators
-when it was stored but fails them today, for example because a date in it has expired.
+"""Decodes the annotated form of a value that has become invalid. It passed the application's
+validators when it was stored but fails them today, for example because a date in it has expired.
 
 Decoding such a value skips the validators, but still checks the types. Skipping them is justified
 because they accepted the value when it was stored, and members have already applied the value.
@@ -9,8 +9,8 @@ from __future__ import annotations
 
 import typing
 from collections import Counter
-from collections.abc import Callable, Generator
-from contextlib import contextmanager
+from collections.abc import Callable
+from contextlib import suppress
 from datetime import date, datetime
 from types import UnionType
 from typing import Any
@@ -18,7 +18,7 @@ from typing import Any
 import msgspec
 
 from .annotated import from_plain, paths, to_plain
-from .hooks import Unmade, run_again
+from .hooks import run_again
 from .records import Record, adapter, record_of
 
 _Convert = Callable[[Any, Any], Any]
@@ -35,21 +35,9 @@ def accepted(kind: type, plain: Any) -> Any:
     try:
         return from_plain(kind, plain)
     except Exception:
-        with _attempt():
+        with suppress(Exception):
             return _unvalidated(kind, plain)
         raise
-
-
-@contextmanager
-def _attempt() -> Generator[None]:
-    """Suppress the exceptions of a fallback decoding attempt, so that the caller can
-    raise the original error instead. Only `Unmade` (an attribute could not be recreated)
-    propagates, because it is more informative than the original error."""
-    try:
-        yield
-    except Exception as error:
-        if isinstance(error, Unmade):
-            raise
 
 
 def _unvalidated(kind: type, plain: Any) -> Any:
@@ -84,7 +72,7 @@ def _value(annotation: Any, plain: Any, convert: _Convert) -> Any:
             return _value(arguments[0], plain, convert)
         if origin in (typing.Union, UnionType):
             for option in arguments:
-                with _attempt():
+                with suppress(Exception):
                     return _value(option, plain, convert)
             raise
         if not isinstance(origin, type):
@@ -131,13 +119,13 @@ def _record(record: Record, plain: Any, convert: _Convert) -> Any:
         return record.new_tuple(stored)
     value = record.blank()
     record.assign(value, record.completed(stored))
-    record.run_hook(value, record.fields)
+    record.run_hook(value, needed=())
     if record.is_model:
         value.model_fields_set.update(stored)
         # Run pydantic's `mode="after"` validators, because they may set private attributes.
         for validator in kind.__pydantic_decorators__.model_validators.values():
             if validator.info.mode == "after":
-                run_again(validator.func, value, stored=record.fields)
+                run_again(validator.func, value, needed=())
     return value
 
 

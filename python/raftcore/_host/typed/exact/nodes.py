@@ -1,0 +1,66 @@
+"""The kinds of nodes for the types of the standard library. Their names are stored data."""
+
+from __future__ import annotations
+
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Callable
+from datetime import date, datetime, time, timedelta, timezone
+from decimal import Decimal
+from typing import Any
+from uuid import UUID, SafeUUID
+
+import msgspec
+
+SEQUENCES: dict[str, Any] = {it.__name__: it for it in (list, tuple, set, frozenset, deque)}
+MAPPINGS: dict[str, Any] = {it.__name__: it for it in (dict, OrderedDict, Counter, defaultdict)}
+_SCALARS = (bool, int, float, str, bytes, date, datetime, time, timedelta, timezone, Decimal, UUID)
+FACTORIES: dict[str, Any] = SEQUENCES | MAPPINGS | {it.__name__: it for it in _SCALARS}
+# No field has this name. Release 0.1.3 ignores it, as it ignores any unknown field with a default.
+UNSTORED = ""
+
+
+def _clock(it: datetime | time) -> tuple[Any, ...]:
+    return it.fold, it.hour, it.minute, it.second, it.microsecond, it.tzinfo
+
+
+def _time(fold: int, *rest: Any) -> time:
+    return time(*rest, fold=fold)
+
+
+def _datetime(year: int, month: int, day: int, *clock: Any) -> datetime:
+    return datetime.combine(date(year, month, day), _time(*clock))
+
+
+def _uuid(data: bytes, safety: int | None) -> UUID:
+    return UUID(bytes=data, is_safe=SafeUUID(safety))
+
+
+def _zone(key: str) -> Any:
+    from zoneinfo import ZoneInfo  # noqa: PLC0415
+
+    return ZoneInfo(key)
+
+
+def _pydantic_zone(seconds: int) -> Any:
+    from pydantic_core import TzInfo  # noqa: PLC0415
+
+    return TzInfo(seconds)
+
+
+# Library classes such as `date` and `UUID`, by name. Each has a function that splits a value into
+# items, and one that rebuilds the value from them.
+LEAVES: dict[str, tuple[Callable[[Any], tuple[Any, ...]], Callable[..., Any]]] = {
+    "complex": (lambda it: (it.real, it.imag), complex),
+    "bytearray": (lambda it: (bytes(it),), bytearray),
+    "Decimal": (lambda it: (str(it),), Decimal),
+    "UUID": (lambda it: (it.bytes, it.is_safe.value), _uuid),
+    "date": (lambda it: (it.year, it.month, it.day), date),
+    "time": (_clock, _time),
+    "datetime": (lambda it: (it.year, it.month, it.day, *_clock(it)), _datetime),
+    "timedelta": (lambda it: (it.days, it.seconds, it.microseconds), timedelta),
+    "timezone": (lambda it: it.__getinitargs__(), timezone),
+    "ZoneInfo": (lambda it: (it.key,), _zone),
+    "TzInfo": (lambda it: (int(it.utcoffset(None).total_seconds()),), _pydantic_zone),
+    "UnsetType": (lambda _: (), lambda: msgspec.UNSET),
+}
+LEAF_MODULES = ("builtins", "decimal", "uuid", "datetime", "zoneinfo", "pydantic_core", "msgspec")

@@ -1,0 +1,246 @@
+"""Encodes a value in the exact form."""
+
+from __future__ import annotations
+
+import copy
+from collections import defaultdict
+from contextlib import suppress
+from enum import Enum
+from functools import partial
+from types import BuiltinFunctionType, FunctionType
+from typing import Any, get_origin
+
+from ..annotated import rewritten_fields, to_plain
+from ..classes import Classes, is_leaf
+from ..compare import Constant, check_identical, fixed_zone, is_identical
+from ..parts import (
+    _CONTAINERS,
+    _IMMUTABLE,
+    _SIMPLE,
+    Attributes,
+    _attributes,
+    caches_of,
+    other_attributes,
+    path_to,
+)
+from ..records import Record, adapter, record_of
+from ..unvalidated import accepted
+from .nodes import FACTORIES, LEAF_MODULES, LEAVES, MAPPINGS, SEQUENCES, UNSTORED
+from .reader import read
+
+# The maximum nesting depth of a value. Decoding is recursive, and must stay below Python's default
+# recursion limit.
+_MAX_DEPTH = 150
+
+
+class _Refusal(TypeError):
+    """Raised with a text and the object that cannot be stored."""
+
+
+class _Unknown(_Refusal):
+    """Raised for an object of a class that the codec does not know."""
+
+
+def write(value: object, classes: Classes, *, keeps_sharing: bool) -> list[Any]:
+    """Encode `value` as a list that describes each object in it, including the object's type. On
+    failure, the error gives the path to the offending object and suggests a fix."""
+    writer = _Writer(classes, keeps_sharing)
+    try:
+        writer.item(value)
+    except _Refusal as refusal:
+        text, part = refusal.args
+        raise TypeError(f"{text} - at `${path_to(part, value) or ''}`") from None
+    # Data that cannot be decoded would stop every member, or lose a snapshot's state.
+    again = read(writer.nodes, classes)
+    if writer.needs_check:
+        try:
+            check_identical(value, again, keeps_sharing=keeps_sharing)
+        except ValueError as error:
+            if not writer.unstored:
+                raise
+            raise TypeError(
+                f"{error}. Keep state in fields: an attribute that cannot be stored must stay as "
+                "`__post_init__` makes it"
+            ) from None
+    return writer.nodes
+
+
+def stored_attributes(value: object, classes: Classes) -> Attributes:
+    """Return a function that gives the attributes that `write` stores for each object in `value`.
+    It leaves out cached properties, because a read computes them on only one member."""
+    writer = _Writer(classes, keeps_sharing=True)
+    with suppress(Exception):
+        writer.item(value)
+
+    def attributes(part: Any) -> dict[str, Any] | None:
+        if (fields := _attributes(part)) is None:
+            return None
+        left_out = caches_of(part.__class__).union(writer.unstored.get(id(part), ()))
+        items = (fields | other_attributes(part, fields)).items()
+        return {name: it for name, it in items if name not in left_out}
+
+    return attributes
+
+
+class _Writer:
+    def __init__(self, classes: Classes, keeps_sharing: bool) -> None:
+        self.nodes: list[Any] = []
+        #: Whether `write` must compare the decoded value with the original, because decoding runs
+        #: code that may produce a different value.
+        self.needs_check = False
+        #: The names of the attributes that cannot be stored, by the `id()` of their object.
+        self.unstored: dict[int, list[str]] = {}
+        self._depth = 0
+        self._classes, self._keeps_sharing = classes, keeps_sharing
+        # The position in `nodes` of each encoded object, keyed by `id()`. The dict also holds the
+        # object, so that Python does not reuse its id.
+        self._numbers: dict[int, tuple[int, object]] = {}
+
+    def item(self, value: Any) -> Any:
+        if value.__class__ in _SIMPLE:
+            return value
+        if (known := self._numbers.get(id(value))) is not None:
+            # This object already has a place in `nodes`, so refer to that place. Without
+            # `keeps_sharing`, the writer forgets each object once it is written. Meeting an object
+            # again then means that it contains itself. Some such cycles are not decoded correctly.
+            self.needs_check |= not self._keeps_sharing
+            return [known[0]]
+        if self._depth == _MAX_DEPTH:
+            raise _Refusal(
+                f"objects nest more than {_MAX_DEPTH} deep: refer to them by a key", value
+            )
+        number = len(self.nodes)
+        self.nodes.append(None)
+        self._numbers[id(value)] = (number, value)
+        self._depth += 1
+        try:
+            self.nodes[number] = self._node(value)
+        finally:
+            self._depth -= 1
+        if not self._keeps_sharing:
+            del self._numbers[id(value)]
+        return [number]
+
+    def _node(self, value: Any) -> list[Any]:
+        kind: Any = value.__class__
+        name = kind.__name__
+        if SEQUENCES.get(name) is kind:
+            return [name, getattr(value, "maxlen", None), *map(self.item, value)]
+        if MAPPINGS.get(name) is kind:
+            factory = self._factory(value) if kind is defaultdict else None
+            return [name, factory, *(self.item(it) for pair in value.items() for it in pair)]
+        if name in LEAVES and kind.__module__.partition(".")[0] in LEAF_MODULES:
+            return [name, *map(self.item, LEAVES[name][0](value))]
+        if (stored := self._classes.names.get(kind)) is not None:
+            if isinstance(value, Enum):
+                return ["enum", stored, self.item(value.value), value.name]
+            return ["record", stored, *self._record(value, record_of(kind))]
+        if zone := fixed_zone(value):
+            return self._node(zone)
+        for stored, leaf in self._classes.leaves.items():
+            # An annotation such as `IPvAnyAddress` stands for classes that do not derive from it.
+            with suppress(Exception):
+                if isinstance(value, leaf) or is_leaf(kind):
+                    data = adapter(leaf).dump_json(value, warnings=False)
+                    if is_identical(value, adapter(leaf).validate_json(data)):
+                        return ["pydantic", stored, data]
+        raise _Unknown(f"{kind.__qualname__} is not supported", value)
+
+    def _factory(self, mapping: Any) -> Any:
+        factory = mapping.default_factory
+        if factory is None:
+            return None
+        if FACTORIES.get(name := getattr(factory, "__name__", "")) is factory:
+            return ["builtin", name]
+        if isinstance(factory, type) and factory in self._classes.names:
+            return ["class", self._classes.names[factory]]
+        if isinstance(factory, Constant):
+            return ["constant", self.item(factory.value)]
+        if _holds_only_data(factory) and is_identical([factory(), factory()], _copies(factory())):
+            return ["constant", self.item(factory())]
+        text = "the factory of a defaultdict must be a class of the codec, or return a new constant"
+        raise _Refusal(f"{text}: use a dict, and `setdefault`", mapping)
+
+    def _record(self, value: Any, record: Any) -> list[Any]:
+        fields: dict[str, Any] = {}
+        defaults: dict[str, Any] = {}
+        plain = to_plain(value) if record.has_serializer else None
+        hidden = rewritten_fields(value, plain, record) if record.has_serializer else []
+        for name, field in record.fields.items():
+            if name not in hidden:
+                part, count = getattr(value, name), len(self.nodes)
+                try:
+                    (defaults if field.is_default(part) else fields)[name] = self.item(part)
+                except _Unknown as unknown:
+                    self._forget(count)
+                    plain = self._annotated(value, unknown)
+                    hidden.append(name)
+        remade = record.others(accepted(record.kind, plain)) if hidden else None
+        others, unstored = self._others(value, record, remade)
+        if unstored:
+            defaults[UNSTORED] = unstored
+        node = [fields, defaults, others, None if unstored else record.hook_names]
+        names = sorted(value.model_fields_set) if record.is_model else None
+        if hidden:
+            self.needs_check = True
+            return [*node, names, None, hidden, plain]
+        return [*node, names, self.item(value.__pydantic_extra__)] if record.is_model else node
+
+    def _annotated(self, value: Any, unknown: _Unknown) -> Any:
+        """Return the annotated form of a record that holds an object of an unknown class."""
+        if not self._classes.is_extended:
+            raise unknown
+        try:
+            accepted(value.__class__, plain := to_plain(value))
+        except Exception:
+            raise _Refusal(*unknown.args) from None
+        return plain
+
+    def _others(self, value: Any, record: Record, remade: Any) -> tuple[dict[str, Any], list[str]]:
+        """Write the attributes that are not fields, and return the names of those that cannot be
+        stored. If the record has hidden fields, `remade` has the attributes that decoding them
+        gives. Those are left out, because they may reveal a secret."""
+        others: dict[str, Any] = {}
+        unstored: list[str] = []
+        for name, part in record.others(value).items():
+            if remade is not None and name in caches_of(record.kind):
+                continue
+            count = len(self.nodes)
+            try:
+                others[name] = self.item(part)
+            except TypeError:
+                unstored.append(name)
+            if name in unstored or (remade and name in remade and is_identical(part, remade[name])):
+                others.pop(name, None)
+                self._forget(count)
+        if unstored:
+            self.needs_check = True
+            self.unstored[id(value)] = unstored
+        return others, unstored
+
+    def _forget(self, count: int) -> None:
+        """Remove all nodes but the first `count`."""
+        del self.nodes[count:]
+        while self._numbers and next(reversed(self._numbers.values()))[0] >= count:
+            self._numbers.popitem()
+
+
+def _holds_only_data(factory: Any) -> bool:
+    """Whether a factory is a function that holds no object, such as a counter or the state machine,
+    that a call could change or depend on."""
+    if factory.__class__ is partial:
+        held = [factory.func, *factory.args]
+    elif factory.__class__ is BuiltinFunctionType:
+        held = [factory.__self__]
+    elif factory.__class__ is FunctionType:
+        held = [cell.cell_contents for cell in factory.__closure__ or ()]
+    else:
+        held = [get_origin(factory) or factory]
+    return all(
+        type(it) in (*_SIMPLE, *_CONTAINERS) or isinstance(it, (type, FunctionType, *_IMMUTABLE))
+        for it in held
+    )
+
+
+def _copies(value: object) -> list[object]:
+    return [copy.deepcopy(value), copy.deepcopy(value)]
