@@ -7,6 +7,8 @@ import (
 	"io"
 	"log"
 	"os"
+	"strings"
+	"testing"
 	"time"
 
 	"github.com/raftcore/raftcore/bindings/go/host"
@@ -30,7 +32,7 @@ func (l *lease) Apply(command acquire, at host.At) (uint64, error) {
 	if l.Holder != command.Holder && at.Time.Before(l.Until) {
 		return 0, host.Rejection("held by " + l.Holder)
 	}
-	*l = lease{command.Holder, at.Time.Add(command.For)}
+	*l = lease{command.Holder, at.Time.UTC().Add(command.For)}
 	return at.Index, nil
 }
 
@@ -41,6 +43,19 @@ func (l *lease) NextDeadline() time.Time  { return l.Until }
 func (l *lease) OnDeadline(host.At) error { *l = lease{}; return nil }
 
 // ANCHOR_END: machine
+
+func TestTheLeaseSavesTheSameBytesInEveryTimeZone(t *testing.T) {
+	saved := func(zone *time.Location) string {
+		var state lease
+		var text strings.Builder
+		_, _ = state.Apply(acquire{"ada", time.Hour}, host.At{Time: time.Unix(1, 0).In(zone)})
+		_ = state.Save(&text)
+		return text.String()
+	}
+	if here, there := saved(time.UTC), saved(time.FixedZone("east", 3600)); here != there {
+		t.Errorf("%s differs from %s", here, there)
+	}
+}
 
 func useLease(ctx context.Context, folder string) error {
 	// ANCHOR: calls
