@@ -23,7 +23,7 @@ import (
 // If Backup fails, discard what was written to w. If w or ctx caused the failure, the error is
 // [ErrNotAccepted] and wraps the original error. Backup is always safe to retry.
 func (g *Group) Backup(ctx context.Context, w io.Writer) (uint64, error) {
-	sink := capi.NewSink(ctx, w)
+	sink := g.host.NewSink(ctx, w)
 	index, err := wait(ctx, g.host, func() *Pending[uint64] { return g.backup(w, sink) })
 	sink.Wait()
 	return index, err
@@ -33,7 +33,7 @@ func (g *Group) Backup(ctx context.Context, w io.Writer) (uint64, error) {
 // closed, even if [Pending.Wait] has returned earlier. If ctx ends while the backup is running, the
 // backup fails; other asynchronous calls are not cancelled this way.
 func (g *Group) BackupAsync(ctx context.Context, w io.Writer) *Pending[uint64] {
-	return g.backup(w, capi.NewSink(ctx, w))
+	return g.backup(w, g.host.NewSink(ctx, w))
 }
 
 func (g *Group) backup(w io.Writer, sink *capi.Sink) *Pending[uint64] {

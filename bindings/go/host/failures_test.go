@@ -109,6 +109,28 @@ func (b *broken) Freeze() func(io.Writer) error {
 	return func(io.Writer) error { return b.pass("SaveFrozen") }
 }
 
+// brokenOptions extends the failing state machine (type broken) with timers, versions and a digest.
+type brokenOptions struct{ *broken }
+
+func (b *brokenOptions) Apply([]byte, At) ([]byte, error) { return nil, b.pass("Apply") }
+func (b *brokenOptions) OnDeadline(At) error              { return b.pass("OnDeadline") }
+func (b *brokenOptions) MachineVersion() uint32           { return 2 }
+func (b *brokenOptions) OnVersion(uint32) error           { return b.pass("OnVersion") }
+func (b *brokenOptions) StateDigest() ([]byte, error)     { return nil, b.pass("StateDigest") }
+func (b *brokenOptions) NextDeadline() time.Time {
+	if _ = b.pass("NextDeadline"); b.method != "OnDeadline" {
+		return time.Time{}
+	}
+	return time.Unix(1, 0)
+}
+
+type brokenBatcher struct{ *broken }
+
+func (b *brokenBatcher) ApplyMany([]Command, []Result) error { return b.pass("ApplyMany") }
+
+// Write makes the failing state machine a failing destination of a backup.
+func (b *broken) Write(data []byte) (int, error) { return len(data), b.pass("Write") }
+
 // brokenDurable extends the failing state machine (type broken) with the methods of Durable.
 type brokenDurable struct{ broken }
 
@@ -128,10 +150,11 @@ func TestAPanicInAReadReachesTheCaller(t *testing.T) {
 func TestFailedSnapshotLogsItsErrorMessage(t *testing.T) {
 	for _, panics := range []bool{false, true} {
 		for _, method := range []string{"Save", "SaveFrozen"} {
-			fillUntil(t, t.TempDir(), &broken{method: method, panics: panics}, "is out of order")
+			text := ": " + method + " is out of order"
+			fillUntil(t, t.TempDir(), &broken{method: method, panics: panics}, text)
 		}
 	}
-	fillUntil(t, t.TempDir(), &broken{method: "Freeze", panics: true}, "is out of order", "made, ")
+	fillUntil(t, t.TempDir(), &broken{method: "Freeze", panics: true}, ": Freeze is out", "made, ")
 }
 
 func TestStartReturnsTheErrorOfAFailingStateMachine(t *testing.T) {
@@ -146,6 +169,46 @@ func TestStartReturnsTheErrorOfAFailingStateMachine(t *testing.T) {
 				t.Fatalf("%s: %v", method, err)
 			}
 		}
+	}
+}
+
+func TestAPanicInACallbackIsLoggedWithItsStack(t *testing.T) {
+	for _, method := range []string{
+		"Apply", "ApplyMany", "Query", "ReadFunc", "Save", "Freeze", "SaveFrozen", "Restore",
+		"Persist", "Persisted", "NextDeadline", "OnDeadline", "OnVersion", "StateDigest", "Write",
+	} {
+		t.Run(method, func(t *testing.T) {
+			t.Parallel()
+			failing := &broken{method: method, panics: true}
+			var machine StateMachine = &brokenOptions{failing}
+			switch method {
+			case "ApplyMany":
+				machine = &brokenBatcher{failing}
+			case "Persist", "Persisted":
+				machine = &brokenDurable{broken{method: method, panics: true}}
+			}
+			ctx, path := t.Context(), t.TempDir()
+			if method == "Restore" {
+				h, _ := fillUntil(t, path, &list{}, "made, ")
+				_ = h.Close()
+			}
+			options, log := logged()
+			options.Timeout = time.Second
+			if h, group, err := Start(path, options, machine); err == nil {
+				_, _ = group.Propose(ctx, nil)
+				_, _ = group.Read(ctx, nil)
+				_, _ = ReadFunc(ctx, group, func() (int, error) {
+					return 0, failing.pass("ReadFunc")
+				})
+				_, _ = group.Upgrade(ctx)
+				_, _ = group.Verify(ctx)
+				_, _ = group.Backup(ctx, failing)
+				_ = h.Close()
+			}
+			if !log.has("(*broken).pass") {
+				t.Errorf("no stack in %s", &log.text)
+			}
+		})
 	}
 }
 

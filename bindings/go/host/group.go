@@ -56,7 +56,7 @@ func (h *Host) Groups(groups ...NewGroup) ([]*Group, error) {
 			return nil, misuse(fmt.Sprintf("the state machine is nil in group %d", group.ID))
 		}
 		list[i] = capi.NewGroup{
-			ID: group.ID, Machine: adapter{group.Machine}, Members: group.Members}
+			ID: group.ID, Machine: adapter{group.Machine, h.logger}, Members: group.Members}
 	}
 	handles, err := h.host.Open(list)
 	if err != nil {
@@ -65,7 +65,7 @@ func (h *Host) Groups(groups ...NewGroup) ([]*Group, error) {
 	opened := make([]*Group, len(groups))
 	for i, group := range groups {
 		opened[i] = &Group{host: h.host, group: handles[i]}
-		if _, ok := (adapter{group.Machine}).program().(Querier); !ok {
+		if _, ok := programOf(group.Machine).(Querier); !ok {
 			opened[i].noQuerier = &queryWarning{logger: h.logger, group: group.ID}
 		}
 		h.inspector.inspect(group.ID, group.Machine)

@@ -23,7 +23,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"runtime/debug"
 	"time"
 
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
@@ -70,7 +69,8 @@ type Options struct {
 	TLS *TLS
 	// AllowUnencryptedNetwork lets the host use a network without encryption or authentication.
 	AllowUnencryptedNetwork bool
-	// Logger receives a log message for each [Event]. Default: slog.Default().
+	// Logger receives a log message for each [Event], and the stack of each panic in a callback.
+	// Default: slog.Default().
 	Logger *slog.Logger
 	// OnEvent receives events about leaders, members, snapshots and faults. If the function is
 	// slow, it gets only the latest events. It must not call [runtime.Goexit]: see [StateMachine].
@@ -170,7 +170,7 @@ func Open(path string, options Options) (*Host, error) {
 		Metadata:                options.Metadata, BalanceLeaders: options.BalanceLeaders,
 		PersistInterval: options.PersistInterval, RequestWindow: options.RequestWindow,
 		MaxRequestBytes: options.MaxRequestBytes, DisableControl: options.DisableControl,
-		SingleThread: options.SingleThread,
+		SingleThread: options.SingleThread, Logger: logger,
 		OnEvent: func(raw capi.Event) {
 			event := Event(raw)
 			event.log(logger)
@@ -198,7 +198,7 @@ func warnOfDuration(logger *slog.Logger, name string, value time.Duration) {
 // logPanic recovers and logs a panic of [Options.OnEvent]. It must be deferred.
 func logPanic(logger *slog.Logger) {
 	if p := recover(); p != nil {
-		logger.Error("OnEvent panicked", "panic", p, "stack", string(debug.Stack()))
+		_ = capi.Panicked(logger, "OnEvent panicked", p)
 	}
 }
 

@@ -2,8 +2,8 @@ package host
 
 import (
 	"errors"
-	"fmt"
 	"io"
+	"log/slog"
 	"math"
 	"time"
 
@@ -16,10 +16,10 @@ import (
 //
 // The host calls a state machine's methods one at a time, but the state machines of different
 // groups can run concurrently. Inside these methods, calls on the host fail with [ErrMisuse],
-// except calls that return a [Pending]. A panic counts as an error, and the error's message is
-// reported. A state machine may also implement [Querier], [Batcher], [Freezer], [Durable], [Timed],
-// [Versioned] and [Digester]. The host logs a warning if it ignores such an optional method because
-// of a wrong signature or receiver.
+// except calls that return a [Pending]. A panic counts as an error, and is logged with its stack. A
+// state machine may also implement [Querier], [Batcher], [Freezer], [Durable], [Timed], [Versioned]
+// and [Digester]. The host logs a warning if it ignores such an optional method because of a wrong
+// signature or receiver.
 //
 // State machine methods run on the host's threads, where [runtime.Goexit] ends the whole process.
 // So a test must not call t.Fatal, t.FailNow or t.Skip in these methods: use t.Error, or return an
@@ -42,7 +42,8 @@ type StateMachine interface {
 type At struct {
 	// Index is the number of the command, counted from one.
 	Index uint64
-	// Time is when the leader accepted the command. It never decreases.
+	// Time is when the leader accepted the command. It never decreases. Its location is this host's
+	// time zone, so call UTC before storing or formatting it.
 	Time time.Time
 }
 
@@ -139,22 +140,29 @@ type Digester interface {
 }
 
 // adapter adapts a StateMachine to the interface that package capi expects.
-type adapter struct{ StateMachine }
+type adapter struct {
+	StateMachine
+	logger *slog.Logger
+}
 
-// program returns the state machine that the application supplied, without the wrapper that typed
+func (a adapter) Logger() *slog.Logger { return a.logger }
+
+// programOf returns the state machine that the application supplied, without the wrapper that typed
 // groups put around it. Use the result to check which optional methods the application implements.
-func (a adapter) program() any {
-	if wrapper, ok := a.StateMachine.(interface{ typedMachine() any }); ok {
+func programOf(machine StateMachine) any {
+	if wrapper, ok := machine.(interface{ typedMachine() any }); ok {
 		return wrapper.typedMachine()
 	}
-	return a.StateMachine
+	return machine
 }
+
+func (a adapter) program() any { return programOf(a.StateMachine) }
 
 func (a adapter) Apply(commands []capi.Command, applied []capi.Applied) error {
 	if batcher, ok := a.StateMachine.(Batcher); ok {
-		return applyMany(batcher, commands, applied)
+		return a.applyMany(batcher, commands, applied)
 	}
-	applyEach(a.StateMachine, commands, applied)
+	a.applyEach(commands, applied)
 	return nil
 }
 
@@ -162,16 +170,16 @@ func (a adapter) Apply(commands []capi.Command, applied []capi.Applied) error {
 // preallocates at most this many bytes per result.
 const shortAnswerBytes = 32
 
-func applyEach(machine StateMachine, commands []capi.Command, applied []capi.Applied) {
+func (a adapter) applyEach(commands []capi.Command, applied []capi.Applied) {
 	var copies []byte
 	i := 0
 	defer func() {
 		if p := recover(); p != nil {
-			applied[i] = toApplied(nil, panicked(p))
+			applied[i] = toApplied(nil, a.panicked(p))
 		}
 	}()
 	for ; i < len(commands); i++ {
-		applied[i] = toApplied(machine.Apply(commands[i].Data, atOf(commands[i])))
+		applied[i] = toApplied(a.StateMachine.Apply(commands[i].Data, atOf(commands[i])))
 		if applied[i].Status == capi.StatusStorage || i == len(commands)-1 {
 			return
 		}
@@ -186,11 +194,11 @@ func applyEach(machine StateMachine, commands []capi.Command, applied []capi.App
 	}
 }
 
-// panicked converts a panic value to an error. It does not wrap the value, because a panic must
-// stop this member even if the value is a Rejection.
-func panicked(value any) error { return fmt.Errorf("the state machine panicked: %v", value) }
+func (a adapter) panicked(value any) error {
+	return capi.Panicked(a.logger, "the state machine panicked", value)
+}
 
-func applyMany(batcher Batcher, commands []capi.Command, applied []capi.Applied) error {
+func (a adapter) applyMany(batcher Batcher, commands []capi.Command, applied []capi.Applied) error {
 	batch, results := make([]Command, len(commands)), make([]Result, len(commands))
 	// Initialise each result with a unique empty slice as a marker, to distinguish a result that
 	// ApplyMany never set from one set to nil.
@@ -198,13 +206,13 @@ func applyMany(batcher Batcher, commands []capi.Command, applied []capi.Applied)
 	for i, command := range commands {
 		batch[i], results[i].Answer = Command{command.Data, atOf(command)}, marks[i:i:i+1]
 	}
-	value, err := callBatcher(batcher, batch, results)
-	if value != nil {
+	hasPanicked, err := a.callBatcher(batcher, batch, results)
+	if hasPanicked {
 		failed := firstUnset(results, marks)
 		if failed < 0 {
-			return panicked(value)
+			return err
 		}
-		results[failed].Err = panicked(value)
+		results[failed].Err = err
 	} else if err != nil {
 		if len(commands) > 1 {
 			return err
@@ -217,9 +225,14 @@ func applyMany(batcher Batcher, commands []capi.Command, applied []capi.Applied)
 	return nil
 }
 
-func callBatcher(batcher Batcher, batch []Command, results []Result) (panicValue any, err error) {
-	defer func() { panicValue = recover() }()
-	return nil, batcher.ApplyMany(batch, results)
+func (a adapter) callBatcher(batcher Batcher, batch []Command,
+	results []Result) (hasPanicked bool, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			hasPanicked, err = true, a.panicked(p)
+		}
+	}()
+	return false, batcher.ApplyMany(batch, results)
 }
 
 // firstUnset returns the index of the first result that ApplyMany has not set, or -1. Each

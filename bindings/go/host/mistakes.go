@@ -25,7 +25,7 @@ type inspector struct {
 // inspect warns about likely mistakes in the state machine of a newly opened group: methods that
 // the host will ignore, and a state machine that was already given to a group.
 func (i *inspector) inspect(group uint64, machine StateMachine) {
-	program := adapter{machine}.program()
+	program := programOf(machine)
 	if _, wasSeen := i.seen.LoadOrStore(reflect.TypeOf(program), true); !wasSeen {
 		for _, text := range ignoredMethods(machine) {
 			i.logger.Warn(text, "group", group)
@@ -74,7 +74,7 @@ func addOptionalNames(names map[string]bool, t reflect.Type) {
 // ignoredMethods returns warnings for each optional interface that a state machine only partly
 // implements.
 func ignoredMethods(machine StateMachine) (warnings []string) {
-	t, names := reflect.TypeOf(adapter{machine}.program()), map[string]bool{}
+	t, names := reflect.TypeOf(programOf(machine)), map[string]bool{}
 	addOptionalNames(names, t)
 	addOptionalNames(names, reflect.PointerTo(t))
 	isTyped := t != reflect.TypeOf(machine)

@@ -92,7 +92,7 @@ func wait[T any](ctx context.Context, h *capi.Host, start func() *Pending[T]) (T
 	}
 	result, err := pending.result(ctx, isInTime || pending.call().IsDone())
 	if isInTime && err == nil {
-		pending.call().Recycle()
+		h.Recycle(pending.call())
 	}
 	// Cancel the call only if ctx was cancelled before the deadline. After the deadline the host
 	// ends the call itself, and counts it as a timeout.

@@ -102,13 +102,13 @@ func simulate[M, G any](t TB, options SimulationOptions[M], newMachine func(uint
 		inspector.inspect(1, plain)
 		delete(s.groups, member)
 		s.wraps[member] = func(group *Group) G {
-			if _, ok := (adapter{plain}).program().(Querier); !ok {
+			if _, ok := programOf(plain).(Querier); !ok {
 				group.noQuerier = &queryWarning{logger: slog.Default(), group: 1}
 			}
 			return wrap(group)
 		}
 		digest := func() []byte { return options.Digest(machine) }
-		return capi.Tested{Machine: adapter{plain}, Digest: digest}
+		return capi.Tested{Machine: adapter{plain, slog.Default()}, Digest: digest}
 	}
 	native, err := capi.Simulate(capi.SimulationOptions{
 		Seed: options.Seed, Members: options.Members, HasDigest: options.Digest != nil,

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -257,4 +258,20 @@ func TestSimulationReportsAReadThatChangesTheState(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "a read has changed the state of member 2") {
 		t.Error(err)
 	}
+}
+
+// A channel belongs to the synctest bubble that made it, and its use elsewhere ends the process.
+func TestHostsInDifferentSynctestBubblesShareNoChannel(t *testing.T) {
+	use := func(t *testing.T) {
+		simulation := Simulate(t, SimulationOptions[stateless]{},
+			func(uint64) stateless { return stateless{} })
+		_, real := open(t, t.TempDir(), alone(), stateless{})
+		for range 20 {
+			propose(t, simulation.Group(1), "a", "")
+			propose(t, real, "a", "")
+		}
+	}
+	synctest.Test(t, use)
+	synctest.Test(t, use)
+	use(t)
 }

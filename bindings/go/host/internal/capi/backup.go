@@ -10,6 +10,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"runtime/cgo"
 	"sync"
 	"unsafe"
@@ -18,7 +19,8 @@ import (
 // stream wraps the application's writer or reader for a backup or a restore. It fails once its
 // context is done.
 type stream struct {
-	ctx context.Context
+	ctx    context.Context
+	logger *slog.Logger
 	// mu is held during each call of the application's writer or reader.
 	mu sync.Mutex
 	// err is the error that made the stream fail.
@@ -32,7 +34,7 @@ func (s *stream) use(act func() error) (status C.int32_t) {
 	defer s.mu.Unlock()
 	defer func() {
 		if p := recover(); p != nil {
-			s.err = fmt.Errorf("it panicked: %v", p)
+			s.err = Panicked(s.logger, "the stream of the backup panicked", p)
 		}
 		if s.err != nil {
 			// Use Sprint instead of calling Error directly, because Sprint recovers if the Error
@@ -74,8 +76,8 @@ type Sink struct {
 
 // NewSink returns a Sink that writes a backup's bytes to the given writer. It stops writing when
 // ctx is done.
-func NewSink(ctx context.Context, to io.Writer) *Sink {
-	return &Sink{stream: stream{ctx: ctx}, to: to}
+func (h *Host) NewSink(ctx context.Context, to io.Writer) *Sink {
+	return &Sink{stream: stream{ctx: ctx, logger: h.logger}, to: to}
 }
 
 //export raftcoreHostSink
@@ -148,7 +150,7 @@ func RestoreBackup(ctx context.Context, from io.Reader, folder string, id uint64
 	if err := checkPath(folder); err != nil {
 		return Restored{}, err
 	}
-	s := &source{stream: stream{ctx: ctx}, from: bufio.NewReaderSize(from, 64<<10)}
+	s := &source{stream{ctx: ctx, logger: slog.Default()}, bufio.NewReaderSize(from, 64<<10)}
 	handle := cgo.NewHandle(s)
 	defer handle.Delete()
 	var memory arena

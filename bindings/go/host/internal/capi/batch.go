@@ -84,14 +84,14 @@ func (g *Group) enqueue(ctx context.Context, data []byte, isRead bool) *Call {
 	}
 	one := request{group: g, length: int32(len(data)), isRead: isRead}
 	one.deadline, one.hasDeadline = ctx.Deadline()
-	one.call = unusedCalls.Get().(*Call)
+	one.call = g.host.unusedCalls.Get().(*Call)
 	if isRead {
 		one.call.group = g
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.isOpen.Load() || g.isClosed || len(b.queued.requests) == maxBatchCalls {
-		one.call.Recycle()
+		g.host.Recycle(one.call)
 		return nil
 	}
 	one.offset = int32(len(b.queued.data))

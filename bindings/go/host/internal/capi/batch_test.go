@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -31,6 +32,7 @@ func (echo) IsDurable() bool               { return false }
 func (echo) HasTimers() bool               { return false }
 func (echo) HasStateDigest() bool          { return false }
 func (echo) MachineVersion() uint32        { return 1 }
+func (echo) Logger() *slog.Logger          { return slog.Default() }
 
 // auto and join are values of Options.FirstStart. A host opened with join waits to be added to a
 // group, so calls on that group stay pending.

@@ -48,8 +48,6 @@ type Call struct {
 	hasWaiter bool
 }
 
-var unusedCalls = sync.Pool{New: func() any { return &Call{} }}
-
 // FailedCall returns a Call that is already done and has the error err. It stands for a call that
 // could not be started.
 func FailedCall(err error) *Call { return &Call{answer: Answer{Err: err}, isDone: true} }
@@ -138,10 +136,10 @@ func (c *Call) WaitAsOwner(cancel <-chan struct{}) bool {
 	}
 }
 
-// Recycle returns c to a pool, so that a later call can reuse its memory. It may be called only
-// after WaitAsOwner has returned true.
-func (c *Call) Recycle() {
+// Recycle returns c to the host's pool, so that a later call can reuse its memory. It may be called
+// only after WaitAsOwner has returned true.
+func (h *Host) Recycle(c *Call) {
 	c.answer, c.converter, c.isReadOnly, c.onAnswer = Answer{}, nil, false, nil
 	c.isDone, c.hasWaiter, c.group, c.session = false, false, nil, nil
-	unusedCalls.Put(c)
+	h.unusedCalls.Put(c)
 }

@@ -10,7 +10,9 @@ import "C"
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"runtime/cgo"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"unsafe"
@@ -51,6 +53,8 @@ type Machine interface {
 	OnVersion(version uint32) error
 	HasStateDigest() bool
 	StateDigest() ([]byte, error)
+	// Logger receives the panics of the other methods.
+	Logger() *slog.Logger
 }
 
 // replica is a state machine, plus C memory for the results of its last batch or query.
@@ -119,7 +123,7 @@ func raftcoreHostApply(machine C.uint64_t, commands *C.raftcore_commands,
 		command.Index, command.TimeMicros = uint64(c.index), uint64(c.time_us)
 		command.Data = copier.copy(c.data.data, c.data.len)
 	}
-	run(r.apply)
+	run(r.Logger(), r.apply)
 	size := 0
 	for _, one := range r.applied {
 		size += len(one.Data)
@@ -154,12 +158,24 @@ func (r *replica) apply() error {
 	return r.Apply(r.commands, r.applied)
 }
 
+// Panicked logs a recovered panic with its stack, and converts it to an error. Call it from the
+// deferred function, while the stack still has the frames that panicked. The error has no stack,
+// because it reaches callers and other members. It does not wrap the value, because a panic must
+// stop this member even if the value is a rejection.
+func Panicked(logger *slog.Logger, text string, value any) (err error) {
+	err = fmt.Errorf("%s: %v", text, value)
+	// A panic of the logger must not unwind into C.
+	defer func() { _ = recover() }()
+	logger.Error(text, "panic", value, "stack", string(debug.Stack()))
+	return err
+}
+
 // run calls a method of the state machine, and passes the message of any error or panic to the
 // library.
-func run(act func() error) (status C.int32_t) {
+func run(logger *slog.Logger, act func() error) (status C.int32_t) {
 	defer func() {
 		if p := recover(); p != nil {
-			status = fail(fmt.Sprintf("the state machine panicked: %v", p))
+			status = fail(Panicked(logger, "the state machine panicked", p).Error())
 		}
 	}()
 	if err := act(); err != nil {
@@ -177,8 +193,8 @@ func fail(reason string) C.int32_t {
 	return C.RAFTCORE_ERR_STORAGE
 }
 
-func save(to *C.raftcore_output, save func(io.Writer) error) C.int32_t {
-	return run(func() error { return withWriter(to, save) })
+func (r *replica) save(to *C.raftcore_output, save func(io.Writer) error) C.int32_t {
+	return run(r.Logger(), func() error { return withWriter(to, save) })
 }
 
 // raftcoreHostQuery runs a query. A large result is written directly to the output. A small result
@@ -188,7 +204,7 @@ func save(to *C.raftcore_output, save func(io.Writer) error) C.int32_t {
 func raftcoreHostQuery(machine C.uint64_t, query *C.uint8_t, length C.size_t,
 	answer *C.raftcore_output) (short C.raftcore_slice) {
 	r := replicaOf(machine)
-	run(func() error {
+	run(r.Logger(), func() error {
 		data := r.Query(C.GoBytes(unsafe.Pointer(query), C.int(length)))
 		if len(data) > blockBytes {
 			return write(answer, data)
@@ -203,19 +219,23 @@ func raftcoreHostQuery(machine C.uint64_t, query *C.uint8_t, length C.size_t,
 
 //export raftcoreHostSave
 func raftcoreHostSave(machine C.uint64_t, to *C.raftcore_output) C.int32_t {
-	return save(to, replicaOf(machine).Save)
+	r := replicaOf(machine)
+	return r.save(to, r.Save)
 }
 
 //export raftcoreHostRestore
 func raftcoreHostRestore(machine C.uint64_t, from *C.raftcore_input) C.int32_t {
-	return run(func() error { return withReader(from, replicaOf(machine).Restore) })
+	r := replicaOf(machine)
+	return run(r.Logger(), func() error { return withReader(from, r.Restore) })
 }
 
 //export raftcoreHostFreeze
 func raftcoreHostFreeze(machine C.uint64_t) (frozen C.uint64_t) {
-	run(func() error {
-		if write := replicaOf(machine).Freeze(); write != nil {
-			frozen = C.uint64_t(cgo.NewHandle(write))
+	r := replicaOf(machine)
+	run(r.Logger(), func() error {
+		if write := r.Freeze(); write != nil {
+			save := func(to *C.raftcore_output) C.int32_t { return r.save(to, write) }
+			frozen = C.uint64_t(cgo.NewHandle(save))
 		}
 		return nil
 	})
@@ -224,20 +244,22 @@ func raftcoreHostFreeze(machine C.uint64_t) (frozen C.uint64_t) {
 
 //export raftcoreHostSaveFrozen
 func raftcoreHostSaveFrozen(frozen C.uint64_t, to *C.raftcore_output) C.int32_t {
-	return save(to, cgo.Handle(frozen).Value().(func(io.Writer) error))
+	return cgo.Handle(frozen).Value().(func(*C.raftcore_output) C.int32_t)(to)
 }
 
 //export raftcoreHostPersist
 func raftcoreHostPersist(machine C.uint64_t, mark *C.uint8_t, length C.size_t) C.int32_t {
-	return run(func() error {
-		return replicaOf(machine).Persist(C.GoBytes(unsafe.Pointer(mark), C.int(length)))
+	r := replicaOf(machine)
+	return run(r.Logger(), func() error {
+		return r.Persist(C.GoBytes(unsafe.Pointer(mark), C.int(length)))
 	})
 }
 
 //export raftcoreHostPersisted
 func raftcoreHostPersisted(machine C.uint64_t, mark *C.raftcore_output) C.int32_t {
-	return run(func() error {
-		last, err := replicaOf(machine).Persisted()
+	r := replicaOf(machine)
+	return run(r.Logger(), func() error {
+		last, err := r.Persisted()
 		if err != nil {
 			return err
 		}
@@ -252,7 +274,8 @@ func raftcoreHostNextDeadline(machine C.uint64_t) (micros C.uint64_t) {
 		if p := recover(); p != nil {
 			// Return a deadline in the past, so that the host calls OnDeadline, which reports the
 			// panic and stops this member.
-			r.fault, micros = fmt.Errorf("the state machine panicked in NextDeadline: %v", p), 1
+			r.fault = Panicked(r.Logger(), "the state machine panicked in NextDeadline", p)
+			micros = 1
 		}
 	}()
 	return C.uint64_t(r.NextDeadline())
@@ -261,7 +284,7 @@ func raftcoreHostNextDeadline(machine C.uint64_t) (micros C.uint64_t) {
 //export raftcoreHostOnDeadline
 func raftcoreHostOnDeadline(machine C.uint64_t, at *C.raftcore_command) C.int32_t {
 	r := replicaOf(machine)
-	return run(func() error {
+	return run(r.Logger(), func() error {
 		if r.fault != nil {
 			return r.fault
 		}
@@ -271,13 +294,15 @@ func raftcoreHostOnDeadline(machine C.uint64_t, at *C.raftcore_command) C.int32_
 
 //export raftcoreHostOnVersion
 func raftcoreHostOnVersion(machine C.uint64_t, version C.uint32_t) C.int32_t {
-	return run(func() error { return replicaOf(machine).OnVersion(uint32(version)) })
+	r := replicaOf(machine)
+	return run(r.Logger(), func() error { return r.OnVersion(uint32(version)) })
 }
 
 //export raftcoreHostStateDigest
 func raftcoreHostStateDigest(machine C.uint64_t, to *C.raftcore_output) C.int32_t {
-	return run(func() error {
-		digest, err := replicaOf(machine).StateDigest()
+	r := replicaOf(machine)
+	return run(r.Logger(), func() error {
+		digest, err := r.StateDigest()
 		if err != nil {
 			return err
 		}
@@ -286,12 +311,7 @@ func raftcoreHostStateDigest(machine C.uint64_t, to *C.raftcore_output) C.int32_
 }
 
 //export raftcoreHostRead
-func raftcoreHostRead(reader C.uint64_t) {
-	run(func() error {
-		cgo.Handle(reader).Value().(func())()
-		return nil
-	})
-}
+func raftcoreHostRead(reader C.uint64_t) { cgo.Handle(reader).Value().(func())() }
 
 // Event is a notification from a host to the application.
 type Event struct {

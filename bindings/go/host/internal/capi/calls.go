@@ -49,7 +49,7 @@ func (h *Host) start(ctx context.Context, then func(*Answer),
 	if h.isClosed {
 		return FailedCall(ErrClosed)
 	}
-	call := unusedCalls.Get().(*Call)
+	call := h.unusedCalls.Get().(*Call)
 	call.onAnswer = then
 	h.slots.mu.Lock()
 	h.submitLocked()

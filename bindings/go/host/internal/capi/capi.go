@@ -15,6 +15,7 @@ import "C"
 import (
 	"encoding/binary"
 	"errors"
+	"log/slog"
 	"math"
 	"runtime"
 	"runtime/cgo"
@@ -133,6 +134,7 @@ type Options struct {
 	PersistInterval, RequestWindow                           time.Duration
 	MaxRequestBytes                                          uint64
 	OnEvent                                                  func(Event)
+	Logger                                                   *slog.Logger
 }
 
 func flag(isSet bool) C.uint32_t {
@@ -241,12 +243,18 @@ type Host struct {
 	latest map[uint64]*Group
 	// end closes the C library's host or, for a simulated host, the simulation.
 	end func() error
+	// logger receives the panics of read functions and of backup writers.
+	logger *slog.Logger
+	// unusedCalls is not shared among hosts, because a Call keeps a channel. A channel that was
+	// made in a bubble of testing/synctest ends the process if it is used outside that bubble.
+	unusedCalls *sync.Pool
 }
 
-func newHost() *Host {
+func newHost(logger *slog.Logger) *Host {
 	h := &Host{slots: slots{queue: C.rh_queue_new()}, sessions: map[*Session]struct{}{}}
 	h.groups, h.closed = map[*Group]struct{}{}, make(chan struct{})
-	h.latest = map[uint64]*Group{}
+	h.latest, h.logger = map[uint64]*Group{}, logger
+	h.unusedCalls = &sync.Pool{New: func() any { return &Call{} }}
 	return h
 }
 
@@ -309,7 +317,7 @@ func Open(path string, o Options) (*Host, error) {
 	options.struct_size = C.size_t(unsafe.Sizeof(options))
 	// The library frees the cgo handle of OnEvent, even if opening the host fails.
 	C.rh_set_events(&options, C.uint64_t(cgo.NewHandle(o.OnEvent)))
-	h := newHost()
+	h := newHost(o.Logger)
 	name := C.CString(path)
 	memory = append(memory, unsafe.Pointer(name))
 	var pointer *C.raftcore_host

@@ -267,8 +267,9 @@ func (g *Group) Read(ctx context.Context, locality Locality, query []byte) *Call
 // ReadFunc runs the callback `read` while no method of the state machine is running. When the call
 // succeeds, the callback has finished. When the call fails, the callback may still run afterwards.
 func (g *Group) ReadFunc(ctx context.Context, locality Locality, read func()) *Call {
+	guarded := func() { run(g.host.logger, func() error { read(); return nil }) }
 	return g.startCancellable(ctx, func(slot *C.rh_slot) C.int32_t {
-		return C.rh_read_fn(g.pointer, locality.toC(), C.uint64_t(cgo.NewHandle(read)),
+		return C.rh_read_fn(g.pointer, locality.toC(), C.uint64_t(cgo.NewHandle(guarded)),
 			milliseconds(ctx), slot)
 	})
 }

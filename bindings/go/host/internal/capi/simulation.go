@@ -7,6 +7,7 @@ import "C"
 
 import (
 	"fmt"
+	"log/slog"
 	"runtime/cgo"
 	"runtime/debug"
 	"sync"
@@ -56,7 +57,7 @@ func Simulate(o SimulationOptions) (*Simulation, error) {
 		s.free()
 		return nil, s.explain(err)
 	}
-	s.pointer, s.Host = pointer, newHost()
+	s.pointer, s.Host = pointer, newHost(slog.Default())
 	s.Host.end = func() error { s.free(); return nil }
 	go s.Host.deliver()
 	return s, nil
@@ -108,7 +109,8 @@ func raftcoreHostMakeMachine(simulation, member C.uint64_t) *C.raftcore_state_ma
 
 //export raftcoreHostDigest
 func raftcoreHostDigest(machine C.uint64_t, to *C.raftcore_output) C.int32_t {
-	return run(func() error { return write(to, replicaOf(machine).Machine.(Tested).Digest()) })
+	r := replicaOf(machine)
+	return run(r.Logger(), func() error { return write(to, r.Machine.(Tested).Digest()) })
 }
 
 // Group returns a new handle for calling the group through the given member.
