@@ -122,7 +122,8 @@ public:
     }
     /// Answers a query.
     virtual std::string read([[maybe_unused]] std::string_view query) const { return {}; }
-    /// Writes the whole state, for a snapshot.
+    /// Writes the whole state, for a snapshot. Snapshot streams have the global locale, which can
+    /// differ between members: imbue `std::locale::classic()` before `<<` or `>>` of a number.
     virtual void save(std::ostream &out) const = 0;
     /// Replaces the whole state by one that was saved, on this member or another.
     virtual void restore(std::istream &in) = 0;

@@ -6,6 +6,12 @@
 
 namespace raftcore {
 
+namespace detail {
+/// The prefix of the placeholder for a result that cannot be encoded. The reason follows. The Go
+/// binding writes the same bytes.
+inline constexpr std::string_view unencodable = "\xffraftcore: the result cannot be encoded: ";
+} // namespace detail
+
 /// A state machine whose commands and results are typed values. Result may be void. Command and
 /// Result must be default constructible, and Codec must provide these two functions for each:
 ///
@@ -14,7 +20,8 @@ namespace raftcore {
 ///
 /// The codec's `encode` and `decode` may be templates built on a serialisation library, and may
 /// throw. This member stops if it cannot decode a committed command. It must not ignore the
-/// command, because members with a newer application version may have applied it.
+/// command, because members with a newer application version may have applied it. If a result
+/// cannot be encoded or decoded, its command is applied, and only the caller gets an error.
 template <class Command, class Result, class Codec>
 class typed_state_machine : public state_machine {
 public:
@@ -43,10 +50,14 @@ public:
         if (!done && done.error().status() == RAFTCORE_ERR_REJECTED)
             return applied::rejected(done.error().message());
         if (!done) return applied::failed(done.error().message());
-        if constexpr (std::is_void_v<Result>)
-            return std::string();
-        else
-            return Codec::encode(*done);
+        // The state has changed, so a result that cannot be encoded must not reject the command.
+        // Nor may it fail the command: every member would stop, and again at each restart.
+        applied encoded = std::string();
+        if constexpr (!std::is_void_v<Result>)
+            detail::catching(
+                [&] { encoded = Codec::encode(*done); },
+                [&](const char *why) { encoded = std::string(detail::unencodable) + why; });
+        return encoded;
     }
 
 protected:
@@ -89,7 +100,8 @@ public:
     }
 
     /// As group::propose. Fails with RAFTCORE_ERR_MISUSE if the codec cannot encode the command, or
-    /// cannot decode the resulting bytes.
+    /// cannot decode the resulting bytes. Fails with RAFTCORE_ERR_OUTCOME_UNKNOWN if the command
+    /// was applied, but the codec cannot encode or decode its result.
     result<value> propose(const command &it, timeout time = {})
     {
         const answer bytes = encode(it);
@@ -168,21 +180,22 @@ private:
     }
 
     /// Runs a codec operation `act`, which returns whether it succeeded.
-    template <class Act> static result<> coding(const char *failure, Act act)
+    template <class Act> static result<> coding(raftcore::status kind, const char *failure, Act act)
     {
         bool is_done = false;
         std::string reason;
         detail::catching([&] { is_done = act(); },
                          [&](const char *why) { reason = std::string(": ") + why; });
         if (is_done) return {};
-        return error(RAFTCORE_ERR_MISUSE, failure + reason);
+        return error(kind, failure + reason);
     }
     /// Encodes a command and checks that the bytes can be decoded, because an undecodable command
     /// would stop all members.
     static answer encode(const command &it)
     {
         std::string bytes;
-        const result<> done = coding("the codec cannot encode this command or decode it", [&] {
+        const char *const failure = "the codec cannot encode this command or decode it";
+        const result<> done = coding(RAFTCORE_ERR_MISUSE, failure, [&] {
             command again{};
             bytes = codec::encode(it);
             return codec::decode(bytes, again);
@@ -196,8 +209,14 @@ private:
         if constexpr (std::is_void_v<value>) {
             return {};
         } else {
+            // The error is not a misuse, because that kind promises that nothing was changed.
+            if (got->rfind(detail::unencodable, 0) == 0)
+                return error(RAFTCORE_ERR_OUTCOME_UNKNOWN,
+                             "the command was applied, but its result cannot be encoded: " +
+                                 got->substr(detail::unencodable.size()));
             value out{};
-            const result<> done = coding("the command was applied, but the codec cannot decode "
+            const result<> done = coding(RAFTCORE_ERR_OUTCOME_UNKNOWN,
+                                         "the command was applied, but the codec cannot decode "
                                          "its result",
                                          [&] { return codec::decode(*got, out); });
             if (!done) return done.error();

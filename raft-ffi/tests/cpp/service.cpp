@@ -3,6 +3,7 @@
 #include "temporary.hpp"
 
 #include <atomic>
+#include <locale>
 #include <raftcore_host.hpp>
 #include <sstream>
 
@@ -16,16 +17,16 @@ struct take {
 };
 
 struct text_codec {
+    template <class... T> static bool parse(std::string_view text, T &...values)
+    {
+        std::istringstream in{std::string(text)};
+        in.imbue(std::locale::classic());
+        return bool((in >> ... >> values));
+    }
     static std::string encode(const take &it) { return it.owner + " " + std::to_string(it.for_ms); }
-    static bool decode(std::string_view bytes, take &it)
-    {
-        return bool(std::istringstream(std::string(bytes)) >> it.owner >> it.for_ms);
-    }
+    static bool decode(std::string_view text, take &it) { return parse(text, it.owner, it.for_ms); }
     static std::string encode(uint64_t token) { return std::to_string(token); }
-    static bool decode(std::string_view bytes, uint64_t &token)
-    {
-        return bool(std::istringstream(std::string(bytes)) >> token);
-    }
+    static bool decode(std::string_view text, uint64_t &token) { return parse(text, token); }
 };
 // ANCHOR_END: codec
 
@@ -50,9 +51,14 @@ struct lease : raftcore::typed_state_machine<take, uint64_t, text_codec> {
         if (expires <= at.time) owner.clear();
     }
 
-    void save(std::ostream &out) const override { out << expires.count() << ' ' << owner; }
+    void save(std::ostream &out) const override
+    {
+        out.imbue(std::locale::classic());
+        out << expires.count() << ' ' << owner;
+    }
     void restore(std::istream &in) override
     {
+        in.imbue(std::locale::classic());
         int64_t time = 0;
         owner.clear();
         in >> time >> owner;
@@ -119,6 +125,67 @@ static void a_command_that_cannot_be_decoded_is_refused_or_stops_the_member(host
     CHECK(!group.group::propose("from a newer program"));
     wait_until([&] { return group.state().value()->stopped != nullptr; });
     CHECK(std::strstr(group.state().value()->stopped, "command 1 cannot be decoded") != nullptr);
+}
+
+/// A codec that cannot encode the text "!", and cannot decode the text "?".
+struct picky_codec {
+    static std::string encode(const std::string &text)
+    {
+#ifndef RAFTCORE_NO_EXCEPTIONS
+        if (text == "!") throw std::runtime_error("on purpose");
+#endif
+        return text;
+    }
+    static bool decode(std::string_view bytes, std::string &text) { return (text = bytes) != "?"; }
+};
+
+struct initials : raftcore::typed_state_machine<std::string, std::string, picky_codec> {
+    raftcore::result<std::string> execute(const std::string &name, raftcore::position) override
+    {
+        return name.substr(0, 1);
+    }
+    void save(std::ostream &) const override {}
+    void restore(std::istream &) override {}
+};
+
+static void a_result_that_the_codec_cannot_handle_fails_only_its_caller(host &all)
+{
+    const auto open = [&] {
+        return raftcore::typed_group<initials>::open(all, 9, std::make_shared<initials>()).value();
+    };
+    auto group = open();
+#ifndef RAFTCORE_NO_EXCEPTIONS
+    const auto first = group.propose_once("id", "!a");
+    FAILS(first, RAFTCORE_ERR_OUTCOME_UNKNOWN);
+    CHECK(std::strstr(first.error().message(), "result cannot be encoded: on purpose") != nullptr);
+    FAILS(group.propose_once_async("id", "!a").get(), RAFTCORE_ERR_OUTCOME_UNKNOWN);
+#endif
+    FAILS(group.propose("?a"), RAFTCORE_ERR_OUTCOME_UNKNOWN);
+    FAILS(group.propose_async("?a").get(), RAFTCORE_ERR_OUTCOME_UNKNOWN);
+    OK(group.close());
+    CHECK(open().propose("ada").value() == "a");
+}
+
+/// A locale that separates thousands by spaces.
+struct thousands : std::numpunct<char> {
+    char do_thousands_sep() const override { return ' '; }
+    std::string do_grouping() const override { return "\3"; }
+};
+
+static void the_lease_and_its_codec_ignore_the_global_locale()
+{
+    std::locale::global(std::locale(std::locale::classic(), new thousands));
+    lease saved, restored;
+    saved.owner = "007", saved.expires = 1234567us;
+    std::ostringstream out;
+    saved.save(out);
+    CHECK(out.str() == "1234567 007");
+    std::istringstream in(out.str());
+    restored.restore(in);
+    CHECK(restored.expires == saved.expires && restored.owner == saved.owner);
+    take command;
+    CHECK(text_codec::decode("ada 1234567", command) && command.for_ms == 1234567);
+    std::locale::global(std::locale::classic());
 }
 
 static void a_read_releases_its_captures_also_when_it_never_runs(host &all)
@@ -226,6 +293,7 @@ static void a_typed_group_is_upgraded_and_a_skipped_command_is_a_rejection(host 
 
 int main()
 {
+    the_lease_and_its_codec_ignore_the_global_locale();
     const temporary root;
     raftcore::host_options options{1, {{1, "127.0.0.1:0"}}};
     options.election_timeout = 300ms;
@@ -234,6 +302,7 @@ int main()
     commands_and_reads_have_their_own_types(all);
     a_lease_expires_without_a_call(all);
     a_command_that_cannot_be_decoded_is_refused_or_stops_the_member(all);
+    a_result_that_the_codec_cannot_handle_fails_only_its_caller(all);
     a_read_releases_its_captures_also_when_it_never_runs(all);
     the_leader_works_until_its_task_is_destroyed(all);
     work_that_throws_starts_again_in_a_later_term(all);
