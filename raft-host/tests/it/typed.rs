@@ -341,12 +341,39 @@ fn next_number() -> u64 {
 }
 
 #[test]
-fn a_member_stops_if_decoding_an_old_command_gives_varying_values() {
+fn verify_finds_members_that_gave_an_old_command_different_defaults() {
+    let cluster = Cluster::founded(&[1, 2]);
+    let old = [1, 2].map(|host| open::<Last<Old>>(&cluster, host));
+    old[0].propose(&Old { name: String::new() }).unwrap();
+    for group in old {
+        group.close().unwrap();
+    }
+    let new = [1, 2].map(|host| open::<Last<Numbered>>(&cluster, host));
+    new[0].barrier().unwrap();
+    assert_eq!(new[0].verify().unwrap().differing, [1, 2]);
+}
+
+/// A value whose encoding differs each time, as that of an encrypted field does.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[serde(from = "(Vec<u8>, u8)", into = "(Vec<u8>, u8)")]
+struct Padded(u8);
+
+impl From<Padded> for (Vec<u8>, u8) {
+    fn from(value: Padded) -> Self {
+        (vec![0; next_number() as usize], value.0)
+    }
+}
+
+impl From<(Vec<u8>, u8)> for Padded {
+    fn from((_, value): (Vec<u8>, u8)) -> Self {
+        Self(value)
+    }
+}
+
+#[test]
+fn a_command_whose_encoding_varies_is_applied() {
     let cluster = Cluster::founded(&[1]);
-    let old = open::<Last<Old>>(&cluster, 1);
-    old.propose(&Old { name: String::new() }).unwrap();
-    old.close().unwrap();
-    let new = cluster.host(1).typed_group(2, Last::<Numbered>::default());
-    let error = new.and_then(|new| new.read(|_| ())).unwrap_err();
-    assert!(error.reason.contains("a field whose default varies"), "{error}");
+    let group = open::<Last<Padded>>(&cluster, 1);
+    assert_eq!(group.propose(&Padded(7)), Ok(()));
+    assert_eq!(group.read(|last| last.0.clone()), Ok(Some(Padded(7))));
 }
