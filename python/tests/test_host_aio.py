@@ -141,6 +141,29 @@ async def test_a_cancelled_start_leaves_the_folder_unlocked(tmp_path):
             assert await (await alone.group(Jobs())).propose("a") > 0
 
 
+@pytest.mark.parametrize("name", ["open", "failing open", "backup", "restore_backup", "close"])
+@run
+async def test_a_cancelled_call_raises_the_first_cancellation_that_it_got(tmp_path, name):
+    """A cancel scope of anyio recognises its own cancellation by the message."""
+    async with host(tmp_path / "first") as alone:
+        group = await alone.group(Jobs())
+        calls = {
+            "open": host(tmp_path / "second").__aenter__,
+            "failing open": host(tmp_path / "first").__aenter__,
+            "backup": lambda: group.backup(tmp_path / "backup"),
+            "restore_backup": lambda: aio.restore_backup(
+                tmp_path / "missing", tmp_path / "new", id=1, members={1: "127.0.0.1:0"}
+            ),
+            "close": alone.close,
+        }
+        task = asyncio.ensure_future(calls[name]())
+        for message in ("first", "second"):
+            await asyncio.sleep(0)
+            task.cancel(message)
+        with pytest.raises(asyncio.CancelledError, match="first"):
+            await task
+
+
 @run
 async def test_a_command_in_a_session_is_applied_once(tmp_path):
     async with host(tmp_path) as alone:

@@ -93,34 +93,20 @@ class _Options(TypedDict, total=False):
     members: Required[Mapping[int, str]]
 
 
-async def _to_the_end(
-    call: Callable[[], _Result], on_cancel: Callable[[], None] = lambda: None
-) -> tuple[_Result, bool]:
-    """Run `call` in a thread and wait for it to finish, even if this task is cancelled. Return its
-    result and whether the task was cancelled."""
-    work = asyncio.get_running_loop().run_in_executor(None, call)
-    is_cancelled = False
-    while not work.done():
-        try:
-            await asyncio.wait([work])
-        except asyncio.CancelledError:
-            is_cancelled = True
-            on_cancel()
-    return work.result(), is_cancelled
-
-
-async def _until_cancelled(call: Callable[[Event], _Result]) -> _Result:
+async def _in_thread(call: Callable[[Event], _Result]) -> _Result:
     """Run `call(stop)` in a thread. On cancellation, set `stop` and wait for `call` to return."""
     stop = Event()
+    work = asyncio.get_running_loop().run_in_executor(None, call, stop)
     try:
-        result, _ = await _to_the_end(partial(call, stop), stop.set)
-    except Exception:
-        if not stop.is_set():
-            raise
-    else:
-        if not stop.is_set():
-            return result
-    raise asyncio.CancelledError
+        await asyncio.wait([work])
+    except asyncio.CancelledError as cancellation:
+        stop.set()
+        while not work.done():
+            with contextlib.suppress(asyncio.CancelledError):
+                await asyncio.wait([work])
+        # A cancel scope of anyio catches only the exception that it has caused, not a new one.
+        raise cancellation from work.exception()
+    return work.result()
 
 
 async def restore_backup(
@@ -132,7 +118,7 @@ async def restore_backup(
 ) -> Restored:
     """The coroutine version of `raftcore.restore_backup`. A file object must meet the requirements
     described at `Group.backup`."""
-    return await _until_cancelled(partial(backups.restore, file, folder, id, members))
+    return await _in_thread(partial(backups.restore, file, folder, id, members))
 
 
 def replicated(
@@ -360,7 +346,7 @@ class Group(Generic[_Machine_co]):
         A file object must be an ordinary blocking file, because a worker thread uses it. A
         cancelled call returns only after that thread has stopped using the file.
         """
-        return await _until_cancelled(partial(backups.backup, self._waiting, file, timeout))
+        return await _in_thread(partial(backups.backup, self._waiting, file, timeout))
 
     async def upgrade(self, *, timeout: float | None = None) -> int:
         """Raise the group's state machine version to the one that `machine_version` reports, and
@@ -420,14 +406,18 @@ class Host:
         self._mailbox: _Mailbox
 
     async def __aenter__(self) -> Self:
-        host, is_cancelled = await _to_the_end(self._open)
-        if is_cancelled:
-            await _to_the_end(host.close)
-            raise asyncio.CancelledError
+        opened: list[blocking.Host] = []
+        try:
+            await _in_thread(lambda _: opened.append(self._open()))
+        except asyncio.CancelledError:
+            if opened:
+                with contextlib.suppress(asyncio.CancelledError, RaftError):
+                    await _in_thread(lambda _: opened[0].close())
+            raise
         # The mailbox delivers results from the host's threads to one event loop. Record the process
         # id, because a forked child must not use the mailbox.
         self._mailbox, self._process = _Mailbox(), os.getpid()
-        self._host = host
+        self._host = opened[0]
         self._loop = asyncio.get_running_loop()
         try:
             self._loop.add_reader(self._mailbox.fileno(), self._mailbox.deliver)
@@ -503,7 +493,7 @@ class Host:
         if self._host is None or self._loop is None or self._process != os.getpid():
             return
         try:
-            _, is_cancelled = await _to_the_end(self._host.close)
+            await _in_thread(lambda _: self._get().close())
         finally:
             # The mailbox queues results from the host's threads. Stop watching its file descriptor,
             # and deliver the results that are still queued. Any later result wakes the event loop
@@ -512,8 +502,6 @@ class Host:
             with contextlib.suppress(NotImplementedError):
                 self._loop.remove_reader(self._mailbox.fileno())
             self._mailbox.deliver()
-        if is_cancelled:
-            raise asyncio.CancelledError
 
     def _stop_watching(self) -> None:
         assert self._loop
