@@ -5,6 +5,7 @@ import contextvars
 import decimal
 import functools
 import io
+import runpy
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -169,6 +170,28 @@ class NoReturnUnderLock(Jobs):
                 state.append(job)
 
 
+class NoReturnInTry(Jobs):
+    def save(self):
+        try:
+            list(self.jobs)
+        finally:
+            print("saved")
+
+
+class NoReturnAfterIdleStatements(Jobs):
+    def save(self):
+        def copy():
+            return list(self.jobs)
+
+        while True:
+            if copy():
+                break
+        try:  # noqa: SIM105
+            copy()
+        except ValueError:
+            pass
+
+
 class Stub(Jobs):
     def save(self):
         pass
@@ -207,6 +230,8 @@ MISTAKES = {
     NoReturn: "NoReturn.save returned None because it has no `return`",
     Stub: "Stub.save returned None because it has no `return`",
     NoReturnUnderLock: "has no `return`",
+    NoReturnInTry: "has no `return`",
+    NoReturnAfterIdleStatements: "has no `return`",
     ReturnsInsteadOfWriting: "save_to wrote nothing",
     WritesElsewhere: "save_to wrote nothing",
     YieldsInsteadOfWriting: "save_to returned a generator",
@@ -261,6 +286,13 @@ class ReturnsUnderLock(Register):
             return
 
 
+class ReturnsInLoop(Register):
+    def save(self):
+        for value in [self.value]:
+            if not value:
+                return
+
+
 class Passes(Register):
     def save(self):
         pass
@@ -284,7 +316,16 @@ class WritesNoLines(Register):
 
 
 @pytest.mark.parametrize(
-    "machine", [Register, ReturnsNone, ReturnsUnderLock, Passes, NeedsNoSnapshot, WritesNoLines]
+    "machine",
+    [
+        Register,
+        ReturnsNone,
+        ReturnsUnderLock,
+        ReturnsInLoop,
+        Passes,
+        NeedsNoSnapshot,
+        WritesNoLines,
+    ],
 )
 def test_a_state_that_is_none_or_empty_is_saved_without_a_warning(host, machine, caplog):
     group = host.group(machine())
@@ -303,6 +344,38 @@ def test_an_explicit_return_none_in_save_is_accepted(host):
     group = host.group(Forgets())
     group.propose("job")
     assert group.snapshot() == 1
+
+
+def machine_from_file(file, body):
+    """Return a state machine whose `save` has this body, and is defined in `file`."""
+    file.write_text(f"def save(self):\n{body}\n")
+    return type("Machine", (Jobs,), {"save": runpy.run_path(file)["save"]})()
+
+
+@pytest.mark.parametrize("source", ["", "not Python (", "def save(self):\n pass"])
+def test_a_replaced_source_file_neither_hides_a_return_nor_supplies_one(host, tmp_path, source):
+    # Each case gets different code, because the answer for a function's code is kept.
+    line = f" print({len(source)})"
+    right, wrong = tmp_path / "right.py", tmp_path / "wrong.py"
+    good = host.group(machine_from_file(right, f"{line}\n return None"), id=1)
+    bad = host.group(machine_from_file(wrong, line), id=2)
+    right.write_text(source)
+    wrong.write_text("def save(self):\n return self.jobs")
+    good.propose("job")
+    bad.propose("job")
+    assert good.snapshot() == 1
+    with pytest.raises(raft.RaftError, match="has no `return`"):
+        bad.snapshot()
+
+
+def test_snapshots_keep_failing_after_only_the_source_file_was_corrected(host, tmp_path):
+    file = tmp_path / "program.py"
+    group = host.group(machine_from_file(file, " try:\n  list(self.jobs)\n finally:\n  print()"))
+    for _ in range(2):
+        group.propose("job")
+        with pytest.raises(raft.RaftError, match="has no `return`"):
+            group.snapshot()
+        file.write_text("def save(self):\n return self.jobs")
 
 
 def test_a_warning_is_logged_if_save_returns_none_for_a_machine_with_attributes(host, caplog):

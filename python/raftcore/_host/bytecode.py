@@ -6,7 +6,6 @@ from __future__ import annotations
 import ast
 import dis
 import inspect
-import textwrap
 from contextlib import suppress
 from itertools import pairwise
 from types import CodeType, MethodType
@@ -15,6 +14,9 @@ from types import CodeType, MethodType
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
+
+# The answers of `has_return` are kept, because a file may be replaced while the program runs.
+_returns: dict[object, bool | None] = {}
 
 
 def _code(function: Any) -> CodeType | None:
@@ -43,20 +45,31 @@ def does_nothing(function: object) -> bool:
 
 
 def has_return(function: object) -> bool | None:
-    """Whether the function has a `return` statement, even `return None`.
+    """Whether the function has a `return` statement, even `return None`."""
+    if (code := _code(function)) and code not in _returns:
+        _returns[code] = _has_return(code)
+    return _returns.get(code)
+
+
+def _has_return(code: CodeType) -> bool | None:
+    """Look for `return` in the source, if that compiles to `code`. Otherwise estimate the answer.
 
     An explicit `return None` compiles to the same instructions as the implicit return at the end of
     a function. Only their source positions differ. The implicit return reuses the position of
     another instruction, while an explicit `return` has a position of its own. After optimisation,
-    only a NOP may be left at that position.
+    only a NOP may be left at that position. The estimate takes the NOP of `try` or `pass` for one.
     """
-    if (code := _code(function)) is None:
-        return None
-    if does_nothing(function):
-        # `pass` and `return None` compile to the same bytecode, so inspect the source code.
-        with suppress(OSError, SyntaxError):
-            nodes = ast.walk(ast.parse(textwrap.dedent(inspect.getsource(code))))
-            return any(isinstance(it, ast.Return | ast.Lambda) for it in nodes)
+    with suppress(OSError, SyntaxError, ValueError):
+        tree = ast.parse("".join(inspect.findsource(code)[0]))
+        codes = [compile(tree, "", "exec", dont_inherit=True)]
+        for outer in codes:
+            codes += filter(inspect.iscode, outer.co_consts)
+        if code in codes:
+            # The lines of a nested function's body are not among those of `code`.
+            lines = {line for *_, line in code.co_lines()}
+            return code.co_name == "<lambda>" or any(
+                isinstance(it, ast.Return) and it.lineno in lines for it in ast.walk(tree)
+            )
     instructions = list(dis.get_instructions(code))
     returning: list[dis.Instruction] = []
     for before, it in pairwise(instructions):
