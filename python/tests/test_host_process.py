@@ -458,3 +458,69 @@ def test_sigterm_during_a_blocking_call_exits_immediately(tmp_path):
     time.sleep(1)
     os.kill(process.pid, signal.SIGTERM)
     assert process.wait(60) == -signal.SIGTERM
+
+
+# A module that opens a host while it is imported, and whose state machine can import it in turn.
+APP = """
+import asyncio, os, sys, threading, time
+import raftcore, raftcore.aio
+
+class Machine(raftcore.StateMachine):
+    def apply(self, command, at):
+        import app
+    def save(self):
+        return 1
+    def restore(self, snapshot):
+        {restore}
+
+def exit_at_a_warning(event):
+    if event.kind == "warning":
+        threading.Timer(0.1, os._exit, [0]).start()
+
+options = dict(id=1, members={{1: "127.0.0.1:0"}}, timeout=60, on_event=exit_at_a_warning)
+{body}
+"""
+
+
+def import_app(tmp_path, body, restore="import app"):
+    """Take a snapshot, and then import a module that runs `body`."""
+    (tmp_path / "app.py").write_text(APP.format(body=textwrap.dedent(body), restore=restore))
+    program = """
+        host, group = start()
+        group.propose(1)
+        group.snapshot()
+        host.close()
+        import app
+    """
+    return run(tmp_path, program, seconds=30)
+
+
+def test_opening_a_group_fails_if_its_restore_waits_for_the_callers_import(tmp_path):
+    result = import_app(tmp_path, "raftcore.Host(sys.argv[1], **options).group(Machine())")
+    assert "ImportError: a thread waits for the import of 'app'" in result.stderr
+
+
+def test_a_slow_restore_succeeds_while_another_thread_waits_for_the_callers_import(tmp_path):
+    body = """
+        threading.Thread(target=__import__, args=["app"]).start()
+        raftcore.Host(sys.argv[1], **options).group(Machine())
+    """
+    result = import_app(tmp_path, body, restore="time.sleep(0.2)")
+    assert result.returncode == 0, result.stderr
+
+
+WAITS_FOR_IMPORT = {
+    "apply": "raftcore.Host('other', **options).group(Machine()).propose(1)",
+    "restore with asyncio": """
+        async def main():
+            async with raftcore.aio.Host(sys.argv[1], **options) as host:
+                await host.group(Machine())
+        asyncio.run(main())
+    """,
+}
+
+
+@pytest.mark.parametrize("case", WAITS_FOR_IMPORT)
+def test_the_host_warns_of_a_callback_that_waits_for_an_import(tmp_path, case):
+    result = import_app(tmp_path, WAITS_FOR_IMPORT[case])
+    assert "a thread waits for the import of 'app'" in result.stderr

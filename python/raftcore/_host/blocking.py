@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import contextlib
 import time
+from functools import partial
 
 from .._errors import RaftError
 from .._functions import check_not_async
 from .exit import open_hosts
+from .imports import check_restores, warn_of_imports
 from .native import _Host
 from .openings import Openings, check_arguments
 from .replicated import ReplicatedObject
@@ -61,6 +63,9 @@ def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callab
             levels["waits"] = 30
         level = levels.get(event.kind, logging.INFO)
         logging.getLogger("raftcore").log(level, "host %d: %s", id, event)
+        if event.kind == "warning":
+            # The host warns of a callback that runs for long, but does not know the reason.
+            warn_of_imports()
         if on_event is None:
             return
         try:
@@ -190,12 +195,14 @@ class Host:
         The keys of `machines`, of `members` and of the result are the ids of the groups.
         """
         check_arguments(machines, members)
+        check = partial(check_restores, machines.values())
         for earlier in self._openings.abandoned(machines):
             with contextlib.suppress(RaftError):
-                earlier.wait(self)
+                earlier.wait(self, check=check)
         opening = self._openings.begin(machines, members)
         try:
-            groups: dict[int, Group[_Machine]] = {it.id: it for it in opening.wait(self)}
+            opened = opening.wait(self, check=check)
+            groups: dict[int, Group[_Machine]] = {it.id: it for it in opened}
             for id, machine in machines.items():
                 if isinstance(machine, ReplicatedObject):
                     machine._group = groups[id]

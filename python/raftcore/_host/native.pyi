@@ -478,7 +478,10 @@ class _Host:
 @final
 class _Opening:
     def wait(
-        self, owner: object, futures: tuple[_Mailbox, Callable[[], object]] | None = None
+        self,
+        owner: object,
+        futures: tuple[_Mailbox, Callable[[], object]] | None = None,
+        check: Callable[[], object] | None = None,
     ) -> Any: ...
     @property
     def has_succeeded(self) -> bool: ...

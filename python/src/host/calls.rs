@@ -44,9 +44,10 @@ impl<T: Send> Waiter<T> {
         waited.unwrap_or_else(PoisonError::into_inner).0.take()
     }
 
-    /// Waits for the value. An exception from a signal handler, such as `KeyboardInterrupt`, ends
-    /// the wait; the value is then dropped when it arrives.
-    fn wait(&self, py: Python<'_>) -> PyResult<T> {
+    /// Waits for the value, and calls `check` at intervals. An exception from `check` or from a
+    /// signal handler, such as `KeyboardInterrupt`, ends the wait; the value is then dropped when
+    /// it arrives.
+    fn wait(&self, py: Python<'_>, check: Option<&Py<PyAny>>) -> PyResult<T> {
         let process = this_process();
         loop {
             // A signal handler may have forked the process during the wait.
@@ -55,6 +56,7 @@ impl<T: Send> Waiter<T> {
                 Some(value) => return Ok(value),
                 None => py.check_signals()?,
             }
+            check.map(|check| check.call0(py)).transpose()?;
         }
     }
 }
@@ -71,7 +73,7 @@ pub(super) fn wait_for<T: Send + 'static>(
     // create its state machines. That code may need more stack than a Rust thread has by default.
     // `thread_for_program` provides the larger stack.
     binding::thread_for_program("raftcore-call").spawn(move || giver.give(act()))?;
-    waiter.wait(py)
+    waiter.wait(py, None)
 }
 
 /// Converts an error of the host to an exception.
@@ -114,11 +116,13 @@ pub(super) struct Caller {
     /// An event loop's result queue and its `create_future` method, for calls that return futures.
     /// If `None`, calls block.
     futures: Option<(Py<_Mailbox>, Py<PyAny>)>,
+    /// A function that a blocking call runs while it waits, and whose exception ends the wait.
+    pub(super) check: Option<Py<PyAny>>,
 }
 
 impl Caller {
     pub(super) fn new(shared: Arc<Shared>, owner: Py<PyAny>) -> Self {
-        Self { process: this_process(), shared, owner, futures: None }
+        Self { process: this_process(), shared, owner, futures: None, check: None }
     }
 
     pub(super) fn clone_ref(&self, py: Python<'_>) -> Self {
@@ -128,6 +132,7 @@ impl Caller {
             shared: Arc::clone(&self.shared),
             owner: self.owner.clone_ref(py),
             futures: futures.map(|(mailbox, create)| (mailbox.clone_ref(py), create.clone_ref(py))),
+            check: None,
         }
     }
 
@@ -187,6 +192,6 @@ impl Caller {
         let waiter = Waiter::new();
         let giver = waiter.clone();
         start(Box::new(move |answer| giver.give(outcome(answer))));
-        waiter.wait(py)?(py)
+        waiter.wait(py, self.check.as_ref())?(py)
     }
 }

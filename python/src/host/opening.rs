@@ -86,16 +86,19 @@ impl _Opening {
 impl _Opening {
     /// Waits until the groups are open, and returns them. If `futures` is given, returns a future
     /// instead of waiting. Each group holds a reference to `owner`, so that the host is not
-    /// garbage-collected while the group is in use.
-    #[pyo3(signature = (owner, futures=None))]
+    /// garbage-collected while the group is in use. A blocking wait calls `check` at intervals, and
+    /// ends if that raises.
+    #[pyo3(signature = (owner, futures=None, check=None))]
     fn wait(
         &self,
         owner: &Bound<'_, PyAny>,
         futures: Option<(Bound<'_, _Mailbox>, Py<PyAny>)>,
+        check: Option<Py<PyAny>>,
     ) -> Returned {
         check_process(self.process)?;
         let (py, owner) = (owner.py(), owner.clone().unbind());
         let mut caller = Caller::new(Arc::default(), owner.clone_ref(py));
+        caller.check = check;
         if let Some((mailbox, create_future)) = futures {
             caller = caller.with_futures(&mailbox, create_future);
         }
