@@ -75,7 +75,8 @@ type Config struct {
 	// could lose entries in a crash, and still count the votes that were granted because of them.
 	// With AsyncStorageWrites the option is always on, unlike in etcd's raft: vote requests are
 	// among the Responses of the append thread. Without AsyncStorageWrites it changes only the
-	// order of a Ready's messages, which a candidate sends after the sync anyway.
+	// order of a Ready's messages: a candidate sends them after the sync anyway, and an
+	// [EncodedReady] always has vote requests in OutgoingAfterSync.
 	VotesWaitForSync bool
 	// CoalesceAppends makes a leader send each member a single append message per Ready, covering
 	// everything proposed and committed since the last one. Without this option, as in etcd's raft,

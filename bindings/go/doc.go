@@ -10,6 +10,8 @@
 // Start a [Node] with [StartNode] or [RestartNode] and serve its channels, or drive a [RawNode].
 // The README explains how to obtain libraftcore, which is written in Rust.
 //
+// A program that only puts messages on a network can treat them as bytes: see [EncodedReady].
+//
 // A [MemoryStorage] loses the log when the process exits. [OpenStorage] opens a [DurableStorage],
 // which keeps the log on disk and is used in the same way.
 //

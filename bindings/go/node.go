@@ -102,6 +102,7 @@ type node struct {
 	statuses  chan chan Status
 	stop      chan struct{}
 	done      chan struct{}
+	encoding
 
 	raw *RawNode
 	// asyncAdvance logs the first call of Advance with asynchronous storage writes.
@@ -125,6 +126,7 @@ func newNode(rn *RawNode) *node {
 		statuses:  make(chan chan Status),
 		stop:      make(chan struct{}),
 		done:      make(chan struct{}),
+		encoding:  encoding{wakes: make(chan struct{}, 1), encodedReadies: make(chan EncodedReady)},
 		raw:       rn,
 	}
 }
@@ -159,6 +161,10 @@ type loop struct {
 	// it on, or nil if there is no such Ready.
 	ready   capi.Ready
 	readies chan Ready
+	// The same Ready with encoded messages, and its channel. They are set only if the application
+	// has asked for that form.
+	encoded        EncodedReady
+	encodedReadies chan EncodedReady
 	// The channel for Advance calls. It is set when the application receives a Ready, and is nil
 	// again after the application calls Advance.
 	advances chan struct{}
@@ -207,6 +213,10 @@ func (l *loop) serve() error {
 				return fmt.Errorf("cannot build a Ready: %w", err)
 			}
 			l.readies = l.node.readies
+		}
+		if l.readies != nil && l.encodedReadies == nil && l.wantsEncoded.Load() {
+			l.encoded.set(&l.ready)
+			l.encodedReadies = l.node.encodedReadies
 		}
 		if err := l.wait(); err != nil {
 			return err
@@ -292,10 +302,10 @@ func (l *loop) wait() error {
 	case <-l.ticks:
 		l.warn(l.raw.tick())
 	case l.readies <- l.ready.Ready:
-		l.ready, l.readies = capi.Ready{}, nil
-		if !l.raw.async {
-			l.advances = l.node.advances
-		}
+		l.onReceived()
+	case l.encodedReadies <- l.encoded:
+		l.onReceived()
+	case <-l.wakes:
 	case <-l.advances:
 		if err := l.withRetries(l.raw.advance); err != nil {
 			return fmt.Errorf("cannot advance: %w", err)
@@ -307,6 +317,14 @@ func (l *loop) wait() error {
 		return ErrStopped
 	}
 	return nil
+}
+
+// onReceived records that the application has received the Ready, in either form.
+func (l *loop) onReceived() {
+	l.ready, l.readies, l.encoded, l.encodedReadies = capi.Ready{}, nil, EncodedReady{}, nil
+	if !l.raw.async {
+		l.advances = l.node.advances
+	}
 }
 
 func (l *loop) propose(p proposal) {

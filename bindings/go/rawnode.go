@@ -455,13 +455,18 @@ func (rn *RawNode) HasReady() bool { return rn.node.HasReady() }
 // to do, or if Advance was not yet called for the previous Ready.
 func (rn *RawNode) Ready() Ready {
 	var rd capi.Ready
-	if err := rn.ready(&rd); err != nil {
+	rn.readyOrEmpty(&rd)
+	return rd.Ready
+}
+
+// readyOrEmpty fills rd. After an error it leaves rd empty, and reports the error.
+func (rn *RawNode) readyOrEmpty(rd *capi.Ready) {
+	if err := rn.ready(rd); err != nil {
+		*rd = capi.Ready{}
 		err = rn.note(err)
 		rn.logger.Errorf("raft: no Ready: %v", err)
 		rn.cannotContinue(err)
-		return Ready{}
 	}
-	return rd.Ready
 }
 
 // ready fills rd, which is empty. The error is the C library's.

@@ -3,6 +3,7 @@
 package capi
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"math/bits"
@@ -37,65 +38,79 @@ const (
 	block  = 2
 )
 
-// The maximum encoded size of a message without its entries, context and snapshot, and of an entry
-// without its data.
-const (
-	messageOverhead = 160
-	entryOverhead   = 48
-)
-
 var (
 	errNilEntry   = errors.New("raft: an entry is nil")
 	errNilMessage = errors.New("raft: the message is nil")
 )
 
-// AppendMessage appends the protobuf encoding of a message to b. It is several times as fast as
-// proto.Marshal, because it is specialised for the type and omits fields that members do not send.
-// If m.To is zero, the node id self is encoded as the receiver. This is for compatibility: etcd's
-// raft ignores To, and so accepts a message without a receiver.
+// fields has those fields of a message that members send. Encoding them is several times as fast as
+// proto.Marshal, and needs no raftpb.Message.
+type fields struct {
+	kind                                                       pb.MessageType
+	to, from, term, logTerm, index, commit, reject, hint, vote uint64
+	entries                                                    []*pb.Entry
+	snapshot                                                   *pb.Snapshot
+	context                                                    []byte
+}
+
+func fieldsOf(m *pb.Message) fields {
+	return fields{
+		kind: m.GetType(), to: m.GetTo(), from: m.GetFrom(), term: m.GetTerm(),
+		logTerm: m.GetLogTerm(), index: m.GetIndex(), commit: m.GetCommit(),
+		reject: uint64(flag(m.GetReject())), hint: m.GetRejectHint(), vote: m.GetVote(),
+		entries: m.Entries, snapshot: m.Snapshot, context: m.Context,
+	}
+}
+
+// AppendMessage appends the protobuf encoding of a message to b. If m.To is zero, the node id self
+// is encoded as the receiver. This is for compatibility: etcd's raft ignores To, and so accepts a
+// message without a receiver.
 func AppendMessage(b []byte, m *pb.Message, self uint64) ([]byte, error) {
 	if m == nil {
 		return b, errNilMessage
 	}
-	size := messageOverhead + len(m.Context)
-	for _, e := range m.Entries {
-		if e == nil {
-			return b, errNilEntry
-		}
-		size += entryOverhead + len(e.Data)
+	if slices.Contains(m.Entries, nil) {
+		return b, errNilEntry
 	}
-	b = slices.Grow(b, size)
-	to := m.GetTo()
-	if to == 0 {
-		to = self
+	f := fieldsOf(m)
+	f.to = cmp.Or(f.to, self)
+	return f.appendTo(slices.Grow(b, f.size())), nil
+}
+
+// size returns the number of bytes that appendTo appends.
+func (f *fields) size() int {
+	size := numberSize(uint64(f.kind)) + numberSize(f.to) + numberSize(f.from) +
+		numberSize(f.term) + numberSize(f.logTerm) + numberSize(f.index) + numberSize(f.commit) +
+		numberSize(f.reject) + numberSize(f.hint) + numberSize(f.vote) + bytesSize(f.context)
+	for _, e := range f.entries {
+		size += blockSize(entrySize(e))
 	}
-	b = appendNumber(b, keyType, uint64(m.GetType()))
-	b = appendNumber(b, keyTo, to)
-	b = appendNumber(b, keyFrom, m.GetFrom())
-	b = appendNumber(b, keyTerm, m.GetTerm())
-	b = appendNumber(b, keyLogTerm, m.GetLogTerm())
-	b = appendNumber(b, keyIndex, m.GetIndex())
-	for _, e := range m.Entries {
+	if f.snapshot != nil {
+		size += blockSize(proto.Size(f.snapshot))
+	}
+	return size
+}
+
+func (f *fields) appendTo(b []byte) []byte {
+	b = appendNumber(b, keyType, uint64(f.kind))
+	b = appendNumber(b, keyTo, f.to)
+	b = appendNumber(b, keyFrom, f.from)
+	b = appendNumber(b, keyTerm, f.term)
+	b = appendNumber(b, keyLogTerm, f.logTerm)
+	b = appendNumber(b, keyIndex, f.index)
+	for _, e := range f.entries {
 		b = appendEntry(b, e)
 	}
-	b = appendNumber(b, keyCommit, m.GetCommit())
-	if m.Snapshot != nil {
-		var err error
-		b = binary.AppendUvarint(append(b, keySnapshot), uint64(proto.Size(m.Snapshot)))
-		if b, err = (proto.MarshalOptions{UseCachedSize: true}).MarshalAppend(b,
-			m.Snapshot); err != nil {
-			return b, err
-		}
+	b = appendNumber(b, keyCommit, f.commit)
+	if f.snapshot != nil {
+		b = binary.AppendUvarint(append(b, keySnapshot), uint64(proto.Size(f.snapshot)))
+		// A snapshot has no required field and no string, so encoding it cannot fail.
+		b, _ = proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(b, f.snapshot)
 	}
-	if m.GetReject() {
-		b = append(b, keyReject, 1)
-	}
-	b = appendNumber(b, keyRejectHint, m.GetRejectHint())
-	if len(m.Context) > 0 {
-		b = binary.AppendUvarint(append(b, keyContext), uint64(len(m.Context)))
-		b = append(b, m.Context...)
-	}
-	return appendNumber(b, keyVote, m.GetVote()), nil
+	b = appendNumber(b, keyReject, f.reject)
+	b = appendNumber(b, keyRejectHint, f.hint)
+	b = appendBytes(b, keyContext, f.context)
+	return appendNumber(b, keyVote, f.vote)
 }
 
 // appendNumber appends a field. A zero is left out: an absent field is zero.
@@ -111,22 +126,35 @@ func appendNumber(b []byte, key byte, value uint64) []byte {
 	return append(b, byte(value))
 }
 
-func appendEntry(b []byte, e *pb.Entry) []byte {
-	kind, term, index := uint64(e.GetType()), e.GetTerm(), e.GetIndex()
-	size := numberSize(kind) + numberSize(term) + numberSize(index)
-	if length := len(e.Data); length > 0 {
-		size += 1 + varintSize(uint64(length)) + length
+// appendBytes appends a field, unless it is empty.
+func appendBytes(b []byte, key byte, value []byte) []byte {
+	if len(value) == 0 {
+		return b
 	}
-	b = binary.AppendUvarint(append(b, keyEntries), uint64(size))
-	b = appendNumber(b, keyEntryType, kind)
-	b = appendNumber(b, keyEntryTerm, term)
-	b = appendNumber(b, keyEntryIndex, index)
-	if len(e.Data) > 0 {
-		b = binary.AppendUvarint(append(b, keyEntryData), uint64(len(e.Data)))
-		b = append(b, e.Data...)
-	}
-	return b
+	return append(binary.AppendUvarint(append(b, key), uint64(len(value))), value...)
 }
+
+func appendEntry(b []byte, e *pb.Entry) []byte {
+	b = binary.AppendUvarint(append(b, keyEntries), uint64(entrySize(e)))
+	b = appendNumber(b, keyEntryType, uint64(e.GetType()))
+	b = appendNumber(b, keyEntryTerm, e.GetTerm())
+	b = appendNumber(b, keyEntryIndex, e.GetIndex())
+	return appendBytes(b, keyEntryData, e.Data)
+}
+
+func entrySize(e *pb.Entry) int {
+	return numberSize(uint64(e.GetType())) + numberSize(e.GetTerm()) + numberSize(e.GetIndex()) +
+		bytesSize(e.Data)
+}
+
+func bytesSize(value []byte) int {
+	if len(value) == 0 {
+		return 0
+	}
+	return blockSize(len(value))
+}
+
+func blockSize(length int) int { return 1 + varintSize(uint64(length)) + length }
 
 func numberSize(value uint64) int {
 	if value == 0 {

@@ -8,8 +8,11 @@ import "C"
 import (
 	"errors"
 	"slices"
+	"unsafe"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 )
 
 var errLost = errors.New("raft: the payload of an entry is missing")
@@ -25,6 +28,9 @@ type kept struct {
 	// Forwarding needs the payloads in C, so while this flag is set, proposals are copied to C
 	// without first trying to pass only their lengths.
 	elsewhere bool
+	// Whether the node has stepped a message as bytes. Payloads that arrive that way are copied to
+	// C, and the mirror leaves them out: a second copy would cost memory and garbage collection.
+	stepsEncoded bool
 	// A buffer for the terms and lengths of entries.
 	words []uint64
 }
@@ -37,6 +43,17 @@ func (k *kept) buffer(count int) []uint64 {
 	}
 	k.words = slices.Grow(k.words[:0], count)[:count]
 	return k.words
+}
+
+// hasKept reports whether the payload of any of these entries is only in Go memory.
+func hasKept(list *C.raftcore_entries) bool {
+	for i := range int(list.count) {
+		e := at[C.raftcore_entry](unsafe.Pointer(list.items), list.stride, i)
+		if e.data.len > 0 && e.data.data == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // headsOf describes a MsgApp's entries without their payloads, so that the payloads need not be
@@ -58,6 +75,27 @@ func (n *Node) headsOf(m *pb.Message) []uint64 {
 		words[i], words[count+i] = e.GetTerm(), uint64(len(e.Data))
 	}
 	return words
+}
+
+// largeEntry is the size from which copying an entry to C and back costs more than decoding it in
+// Go.
+const largeEntry = 128 << 10
+
+// largeAppend decodes a message if its first entry is large and could stay in Go memory. Otherwise
+// it returns nil.
+func (n *Node) largeAppend(data []byte) *pb.Message {
+	for rest := data; len(rest) >= largeEntry && n.entries.stable != nil; {
+		_, _, size := protowire.ConsumeField(rest)
+		if size >= 0 && rest[0] != keyEntries {
+			rest = rest[size:]
+			continue
+		}
+		if m := new(pb.Message); size >= largeEntry && proto.Unmarshal(data, m) == nil {
+			return m
+		}
+		break
+	}
+	return nil
 }
 
 // stepKept steps a MsgApp, passing only the terms and payload lengths of its entries to C. The

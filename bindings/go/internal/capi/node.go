@@ -608,12 +608,17 @@ func ids(list C.raftcore_ids) []uint64 {
 		int(list.count))...)
 }
 
-// StepEncoded steps an encoded message.
+// StepEncoded steps an encoded message. It keeps no reference to data.
 func (n *Node) StepEncoded(data []byte) error {
 	if err := n.enter(); err != nil {
 		return err
 	}
 	defer n.leave()
-	n.entries.doubted = true
+	if m := n.largeAppend(data); m != nil {
+		if heads := n.headsOf(m); heads != nil {
+			return n.stepKept(m, heads)
+		}
+	}
+	n.entries.doubted, n.kept.stepsEncoded = true, true
 	return failure(C.rc_step(n.ref, bytes(data), C.size_t(len(data))), &n.box.error)
 }

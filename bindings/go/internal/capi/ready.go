@@ -16,9 +16,13 @@ import (
 // Ready is a raft.Ready plus fields that only this module needs.
 type Ready struct {
 	raft.Ready
-	// The number of messages at the start of Messages that may be sent before the Ready is synced
-	// to disk.
+	// The number of messages at the start of Messages that the library does not hold back until the
+	// Ready is synced to disk.
 	Leave int
+	// The caller sets WantsEncoded if it will only use the messages that Encode returns. Messages
+	// may then stay empty, and `outgoing` has the result.
+	WantsEncoded bool
+	outgoing     Outgoing
 	// Responses maps each response of a storage thread to its id in the C library. It is used only
 	// with asynchronous storage writes.
 	Responses map[*pb.Message]uint64
@@ -157,6 +161,10 @@ func (n *Node) mirrored(part C.uint32_t) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	first := n.handed.entries[0].GetIndex()
+	if n.kept.stepsEncoded && !hasKept(&n.box.ready.entries) {
+		m.cut(first)
+		return true
+	}
 	if len(m.entries) == 0 || first < m.first || first > m.end() {
 		if C.rc_persist(n.ref) != C.RAFTCORE_OK {
 			return false
@@ -265,10 +273,13 @@ func (n *Node) copyReady(rd *Ready, c *C.raftcore_ready) error {
 	if x.lost {
 		return errLost
 	}
-	if n.async {
+	switch {
+	case n.async:
 		x.copyAsync(rd, c, uint64(n.box.id))
 		x.log.drop(x.applied)
-	} else {
+	case rd.WantsEncoded:
+		rd.outgoing = x.encodeMessages(&c.messages, &c.messages_after_sync)
+	default:
 		rd.Messages, rd.Leave = x.copyMessages(&c.messages, &c.messages_after_sync)
 	}
 	rd.ReadStates = x.readStates(&c.read_states)
