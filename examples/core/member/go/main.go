@@ -232,16 +232,16 @@ func (m *member) answerStatus() {
 		m.members.GetVoters(), m.members.GetLearners()))
 }
 
-func (m *member) send(messages []*pb.Message) {
+func (m *member) send(messages []raft.EncodedMessage) {
 	for _, message := range messages {
-		data := append([]byte{0, byte(m.id)}, must(proto.Marshal(message))...)
+		data := append([]byte{0, byte(m.id)}, message.Data...)
 		status := raft.SnapshotFinish
-		if message.GetTo() > maxID || !m.sendDatagram(m.ports[message.GetTo()], data) {
-			m.node.ReportUnreachable(message.GetTo())
+		if message.To > maxID || !m.sendDatagram(m.ports[message.To], data) {
+			m.node.ReportUnreachable(message.To)
 			status = raft.SnapshotFailure
 		}
-		if message.GetType() == pb.MsgSnap {
-			m.node.ReportSnapshot(message.GetTo(), status)
+		if message.IsSnapshot {
+			m.node.ReportSnapshot(message.To, status)
 		}
 	}
 }
@@ -276,22 +276,16 @@ func (m *member) apply(entry *pb.Entry) {
 }
 
 // ANCHOR: ready
-func (m *member) handleReady(rd raft.Ready) {
-	// 1. A leader may send its messages before its disk write. etcd's API has only one list of
-	//    messages, so the role decides when to send.
-	isLeader := m.node.BasicStatus().RaftState == raft.StateLeader
-	if isLeader {
-		m.send(rd.Messages)
-	}
+func (m *member) handleReady(rd raft.EncodedReady) {
+	// 1. Send the messages that need not wait for the disk.
+	m.send(rd.Outgoing)
 	// 2. Write snapshot, entries and hard state, and sync. A failure ends the process.
 	hasSnapshot := !raft.IsEmptySnap(rd.Snapshot)
 	if hasSnapshot || len(rd.Entries) > 0 || !raft.IsEmptyHardState(rd.HardState) {
-		save(m.path, m.storage, rd)
+		save(m.path, m.storage, rd.Ready)
 	}
 	// 3. Send the messages that had to wait for the disk write.
-	if !isLeader {
-		m.send(rd.Messages)
-	}
+	m.send(rd.OutgoingAfterSync)
 	// 4. Apply the snapshot, then the committed entries.
 	if hasSnapshot {
 		m.restore(rd.Snapshot)
@@ -311,7 +305,7 @@ func (m *member) handleReady(rd raft.Ready) {
 	}
 	// 6. Advance the node. Then check Err, which reports failures in the methods that do not return
 	//    an error.
-	m.node.Advance(rd)
+	m.node.Advance(rd.Ready)
 	check(m.node.Err())
 }
 
@@ -360,10 +354,7 @@ func (m *member) onCommand(command string, port uint16) {
 }
 
 func (m *member) onMessage(sender byte, data []byte, port uint16) {
-	message := &pb.Message{}
-	if err := proto.Unmarshal(data, message); err != nil {
-		log.Print("dropped a message: ", err)
-	} else if err := m.node.Step(message); err != nil {
+	if err := m.node.StepEncoded(data); err != nil {
 		log.Print("dropped a message: ", err)
 	} else {
 		// Remember the sender's port: a joining member must reply before it has learned any ports
@@ -388,7 +379,7 @@ func (m *member) run() {
 			m.onCommand(string(data[:size]), from.Port())
 		}
 		for m.node.HasReady() {
-			m.handleReady(m.node.Ready())
+			m.handleReady(m.node.ReadyEncoded())
 			m.compact()
 		}
 	}
