@@ -157,7 +157,7 @@ bench-publish: ### write the result pages, the plots and README's tables from th
 	benches/venv
 	target/bench/venv/bin/python benches/publish.py
 
-bench-check: ### instructions of core and host against the committed baseline, within 3 %
+bench-check: ### instructions of core, host and Go against the committed baseline, within 3 %
 	benches/instructions.py
 
 bench-baseline: ### write what bench-check compares with: commit it with the reason

@@ -84,14 +84,18 @@ class Go(Build):
     def make(self):
         tags, environment = [], {}
         if self.path.name == "raftcore":
-            # Build the C library from this checkout, and install it where pkg-config finds it.
-            prefix = ROOT / "target/go/prefix"
-            run("make", "--silent", "lib")
-            run("tools/install", PREFIX=str(prefix))
+            # Describe this checkout's C library to pkg-config. The copy under target/go may be
+            # unoptimised, and tests may be using it.
+            self.path.parent.mkdir(parents=True, exist_ok=True)
+            (self.path.parent / "raftcore-static.pc").write_text(
+                "Name: raftcore-static\nDescription: for the benchmarks\nVersion: 0\n"
+                f"Libs: {' '.join(static_library())}\n")
             # force a relink: Go does not notice a changed C library
             self.path.unlink(missing_ok=True)
             tags = ["-tags", "raftcore_static"]
-            environment["PKG_CONFIG_PATH"] = f"{prefix}/lib/pkgconfig"
+            # Go's build cache keys on CGO_CPPFLAGS, but not on what pkg-config prints.
+            environment = {"PKG_CONFIG_PATH": str(self.path.parent),
+                           "CGO_CPPFLAGS": f"-I{ROOT / 'include'}"}
         run("go", "build", *tags, "-o", str(self.path), ".", cwd=HERE / "go" / self.path.name,
             **environment)
 
@@ -152,6 +156,7 @@ class Contender:
 
 
 CORE = Cargo.of("bench-raftcore")
+GO = Go.of("raftcore")
 RAFT_RS = Cargo.of("bench-raft-rs")
 C_RAFT = Gcc.of("c-raft")
 WITH_GROWTH = frozenset(["W1", "W2", "W3", "W4", "W5", "W8", "W9"])
@@ -160,7 +165,9 @@ CONTENDERS = [
     Contender("raftcore", "raft-core, its MemoryStorage", CORE, workloads=WITH_GROWTH),
     Contender("raftcore-c", "libraftcore through raftcore.h", Gcc.of("raftcore-c"),
               workloads=frozenset(["W1", "W2", "W3", "W4", "W8"])),
-    Contender("raftcore-go", "libraftcore through its Go module", Go.of("raftcore")),
+    Contender("raftcore-go", "libraftcore through its Go module", GO),
+    Contender("raftcore-go-bytes", "the same, with messages as bytes", GO, ("form=bytes",),
+              frozenset(["W2", "W5"])),
     Contender("raft-rs", "raft 0.7.0, its MemStorage", RAFT_RS, workloads=WITH_GROWTH),
     Contender("raft-rs-best", "raft 0.7.0, a storage without lock or clone", RAFT_RS,
               ("storage=best",), frozenset(["W1", "W2", "W4"])),

@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
-"""Counts the CPU instructions that the core and the host execute per unit of work, and compares the
-counts with a baseline.
+"""Counts the CPU instructions that the core, the Go module and the host execute per unit of work,
+and compares the counts with a baseline.
 
     benches/instructions.py            compare; fails if a count rose by more than 3 %
     benches/instructions.py --write    write benches/baseline.json
 
-Instruction counts do not depend on the machine's load. For the core, each count is the difference
-between a long and a short run under callgrind, so that startup and shutdown cancel out. For the
-host, each count is the sum over three hosts that run one at a time (c/host_calls.c).
+Instruction counts do not depend on the machine's load. For the core and for Go, each count is the
+difference between a long and a short run under callgrind, so that startup and shutdown cancel out.
+For the host, each count is the sum over three hosts that run one at a time (c/host_calls.c).
 
-Instruction counts depend on the compiler, glibc and valgrind, so the baseline records their
+Instruction counts depend on the compilers, glibc and valgrind, so the baseline records their
 versions. With the same versions the tolerance is 3 %. With other versions it is 15 %, and a notice
 is printed. An improvement beyond the tolerance passes, but prints a request to update the baseline,
 because the old baseline would hide the next regression.
@@ -23,8 +23,9 @@ import subprocess
 import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
-from contenders import CORE, HERE, OUT, ROOT, compile_c, static_library
+from contenders import CORE, GO, HERE, OUT, ROOT, compile_c, static_library
 
 sys.path.append(str(ROOT / "tests/support/python"))
 from processes import free_port
@@ -36,6 +37,8 @@ TOLERANCE_OTHER_TOOLS = 0.15
 # Make glibc ignore the CPU's newer extensions. Valgrind exposes them, so glibc would otherwise
 # choose a different memcpy on different machines.
 PLAIN_CPU = "glibc.cpu.hwcaps=-AVX2,-AVX512F,-AVX512VL,-AVX512BW,-ERMS,-FSRM"
+# Turn off the parts of Go's runtime whose work depends on timing.
+STEADY_GO = {"GOMAXPROCS": "1", "GOGC": "off", "GODEBUG": "asyncpreemptoff=1,cpu.all=off"}
 
 # Each value in FIGURES below is a tuple: (command line, size of the short run, size of the long
 # run). The last word of the command line is the unit of both sizes, such as "entries". COMMIT is
@@ -54,6 +57,9 @@ FIGURES = {
     "W8 batch=1, a read": ("batch=1 reads reads", 1024, 3072),
     "W8 batch=16, a read": ("batch=16 reads reads", 1024, 3072),
 }
+GO_FIGURES = {
+    "Go with bytes, W2 batch=1, an entry": (f"batch=1 encoded=1 form=bytes {COMMIT}", 1024, 3072),
+}
 # Maps each name to: the kind of call, the number of groups, the number of calls in flight, and the
 # number of calls to count.
 HOST_FIGURES = {
@@ -68,7 +74,7 @@ HOST_FIGURES = {
 def count(*words):
     """Counts the instructions of one run. `words` are appended to callgrind's command line."""
     command = ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null", *map(str, words)]
-    environment = {"PATH": os.environ["PATH"], "GLIBC_TUNABLES": PLAIN_CPU}
+    environment = {"PATH": os.environ["PATH"], "GLIBC_TUNABLES": PLAIN_CPU, **STEADY_GO}
     done = subprocess.run(command, capture_output=True, text=True, env=environment, timeout=900,
                           check=False)
     found = re.search(r"Collected : (\d+)", done.stderr)
@@ -77,12 +83,12 @@ def count(*words):
     return int(found[1])
 
 
-def figure(definition):
+def figure(definition, program=CORE.path):
     arguments, low, high = definition
 
     def count_of(number):
         # Sort the workload name, the only word without "=", to the front of the command line.
-        return count(CORE.path, *sorted(f"{arguments}={number}".split(), key=lambda w: "=" in w))
+        return count(program, *sorted(f"{arguments}={number}".split(), key=lambda w: "=" in w))
     return (count_of(high) - count_of(low)) / (high - low)
 
 
@@ -95,8 +101,9 @@ def host_figure(definition: tuple[str, int, int, int]) -> float:
 def measure() -> dict[str, float]:
     with ThreadPoolExecutor(max_workers=os.cpu_count()) as pool:
         core = pool.map(figure, FIGURES.values())
+        go = pool.map(partial(figure, program=GO.path), GO_FIGURES.values())
         host = pool.map(host_figure, HOST_FIGURES.values())
-        values = zip([*FIGURES, *HOST_FIGURES], [*core, *host], strict=True)
+        values = zip([*FIGURES, *GO_FIGURES, *HOST_FIGURES], [*core, *go, *host], strict=True)
     return {name: round(value, 1) for name, value in values}
 
 
@@ -105,7 +112,8 @@ def tools():
         return subprocess.run(command, capture_output=True, text=True,
                               check=True).stdout.splitlines()[0]
     return {"rustc": first_line("rustc", "--version"), "libc": " ".join(platform.libc_ver()),
-            "valgrind": first_line("valgrind", "--version"), "machine": platform.machine()}
+            "valgrind": first_line("valgrind", "--version"), "machine": platform.machine(),
+            "go": first_line("go", "env", "GOVERSION")}
 
 
 def compare(now, baseline):
@@ -138,6 +146,7 @@ def compare(now, baseline):
 
 def main():
     CORE.make_timed()
+    GO.make()
     compile_c(HOST_CALLS, "benches/c/host_calls.c", "benches/c/lockstep.c", *static_library())
     now = measure()
     if sys.argv[1:] == ["--write"]:

@@ -2,6 +2,7 @@
 they are not published."""
 
 from collections.abc import Iterator
+from itertools import zip_longest
 
 import report
 from host.builds import RELEASE
@@ -23,17 +24,25 @@ OF_HOST = [
     (SMALL, "rate", "raftcore-go, asynchronous", "raftcore"),
     (READS, "rate", "raftcore-go", "raftcore"),
 ]
+# The workloads in which each Go contender is compared with etcd's raft 3.6. A list has the goal for
+# the ratio in each variant of the workload.
+OF_GO: dict[str, dict[str, list[float]]] = {
+    "raftcore-go": {"W1": [], "W2": []},
+    "raftcore-go-bytes": {"W2": [0.65, 0.75, 0.75], "W5": [1, 1, 1]},
+}
 
 
 def of_go(rows: list[dict]) -> Iterator[list[str]]:
-    for workload in (workload for workload in WORKLOADS if workload.name in ("W1", "W2")):
-        for variant in workload.variants:
-            found = report.pick(rows, workload.name, variant, workload.metric)
-            pairs = zip(found["raftcore-go"]["rounds"], found["etcd-raft-3.6"]["rounds"])
-            yield [
-                f"{workload.name} {variant}: CPU of raftcore-go / etcd-raft-3.6",
-                with_range([ours / theirs for ours, theirs in pairs]),
-            ]
+    for name, goals in OF_GO.items():
+        for workload in (workload for workload in WORKLOADS if workload.name in goals):
+            for variant, goal in zip_longest(workload.variants, goals[workload.name]):
+                found = report.pick(rows, workload.name, variant, workload.metric)
+                pairs = zip(found[name]["rounds"], found["etcd-raft-3.6"]["rounds"])
+                yield [
+                    f"{workload.name} {variant}: CPU of {name} / etcd-raft-3.6",
+                    with_range([ours / theirs for ours, theirs in pairs])
+                    + (f"; goal {goal:g}" if goal else ""),
+                ]
 
 
 def of_host(tables: dict) -> Iterator[list[str]]:

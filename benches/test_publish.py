@@ -51,6 +51,7 @@ def of_workloads(names: list[str]) -> dict:
         "raft-rs": 90.0,
         "raft-rs-best": 70.0,
         "raftcore-go": 300.0,
+        "raftcore-go-bytes": 100.0,
         "etcd-raft-3.6": 400.0,
         "etcd-raft": 200.0,
     }
@@ -91,7 +92,7 @@ def whole_run() -> record.Run:
         "log": dict.fromkeys(["Batches of 1", *pages.LOG_SECTIONS], {"floor": [{"p50_us": 9}]}),
     }
     results = {name: {"settings": SETTINGS, "tables": found} for name, found in tables.items()}
-    results |= {"core": of_workloads(["W1", "W2"]), "services": of_workloads(["W7"])}
+    results |= {"core": of_workloads(["W1", "W2", "W5"]), "services": of_workloads(["W7"])}
     parts = {
         name: {"origin": ORIGIN, "seconds": 60, "others": 1, "results": found}
         for name, found in results.items()
@@ -201,6 +202,7 @@ class Pages(unittest.TestCase):
         text = summary.text(whole_run())
         for line in (
             "W2 batch=1: CPU of raftcore-go / etcd-raft-3.6 | 0.75 |",
+            "W2 batch=1: CPU of raftcore-go-bytes / etcd-raft-3.6 | 0.25; goal 0.65 |",
             "rate of raftcore / floor | 0.5 |",
             f"time of raftcore / {RELEASE} | 1.25 |",
             "rate of raftcore-go / raftcore | 0.25 |",

@@ -7,6 +7,8 @@ import (
 	"io"
 	"log"
 	"math"
+	"os"
+	"slices"
 
 	"github.com/raftcore/raftcore/benches/go/harness"
 	"github.com/raftcore/raftcore/bindings/go"
@@ -22,7 +24,9 @@ type member struct {
 	store *raft.MemoryStorage
 }
 
-func newMember(id uint64, setup harness.Setup) harness.Member[message] {
+func newMember(id uint64, setup harness.Setup) harness.Member[message] { return start(id, setup) }
+
+func start(id uint64, setup harness.Setup) *member {
 	members := &pb.ConfState{}
 	for voter := uint64(1); voter <= setup.Voters; voter++ {
 		members.Voters = append(members.Voters, voter)
@@ -103,5 +107,10 @@ func (quiet) Warning(...any)          {}
 func (quiet) Warningf(string, ...any) {}
 
 func main() {
+	if slices.Contains(os.Args, "form=bytes") {
+		asIs := func(encoded []byte) []byte { return encoded }
+		harness.Main(&harness.Library[[]byte]{New: newBytesMember, Encode: asIs})
+		return
+	}
 	harness.Main(&harness.Library[message]{New: newMember, Encode: encode})
 }
