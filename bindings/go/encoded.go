@@ -5,7 +5,6 @@ package raft
 import (
 	"bytes"
 	"context"
-	"sync/atomic"
 	"unsafe"
 
 	"github.com/raftcore/raftcore/bindings/go/internal/capi"
@@ -83,19 +82,14 @@ type EncodedNode interface {
 	StepEncoded(ctx context.Context, data []byte) error
 }
 
-// encoding is the part of a node that serves [EncodedNode].
-type encoding struct {
-	// Whether ReadyEncoded was ever called. Until then the node encodes nothing.
-	wantsEncoded   atomic.Bool
-	encodedReadies chan EncodedReady
-	wakes          chan struct{}
-}
-
-// wake makes the node's goroutine look at the node's state again.
-func (e *encoding) wake() {
-	select {
-	case e.wakes <- struct{}{}:
-	default:
+// wake makes the node's goroutine look at the node's state again, as a waiting tick does anyway. A
+// channel of its own would slow down the select of every node.
+func (n *node) wake() {
+	if len(n.ticks) == 0 {
+		select {
+		case n.ticks <- false:
+		default:
+		}
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/raftcore/raftcore/bindings/go/internal/capi"
@@ -98,11 +99,14 @@ type node struct {
 	changes   chan change
 	readies   chan Ready
 	advances  chan struct{}
-	ticks     chan struct{}
+	ticks     chan bool // A false value only wakes the goroutine.
 	statuses  chan chan Status
 	stop      chan struct{}
 	done      chan struct{}
-	encoding
+
+	// Whether ReadyEncoded was ever called. Until then the node encodes nothing.
+	wantsEncoded   atomic.Bool
+	encodedReadies chan EncodedReady
 
 	raw *RawNode
 	// asyncAdvance logs the first call of Advance with asynchronous storage writes.
@@ -122,12 +126,13 @@ func newNode(rn *RawNode) *node {
 		changes:   make(chan change),
 		readies:   make(chan Ready),
 		advances:  make(chan struct{}),
-		ticks:     make(chan struct{}, waitingTicks),
+		ticks:     make(chan bool, waitingTicks),
 		statuses:  make(chan chan Status),
 		stop:      make(chan struct{}),
 		done:      make(chan struct{}),
-		encoding:  encoding{wakes: make(chan struct{}, 1), encodedReadies: make(chan EncodedReady)},
 		raw:       rn,
+
+		encodedReadies: make(chan EncodedReady),
 	}
 }
 
@@ -299,13 +304,14 @@ func (l *loop) wait() error {
 		l.warn(l.raw.take(m))
 	case c := <-l.changes:
 		c.result <- l.applyConfChange(c.cc)
-	case <-l.ticks:
-		l.warn(l.raw.tick())
+	case isTick := <-l.ticks:
+		if isTick {
+			l.warn(l.raw.tick())
+		}
 	case l.readies <- l.ready.Ready:
 		l.onReceived()
 	case l.encodedReadies <- l.encoded:
 		l.onReceived()
-	case <-l.wakes:
 	case <-l.advances:
 		if err := l.withRetries(l.raw.advance); err != nil {
 			return fmt.Errorf("cannot advance: %w", err)
@@ -393,7 +399,7 @@ func (n *node) Stop() {
 // Tick never blocks: ticks are dropped while the node is too busy.
 func (n *node) Tick() {
 	select {
-	case n.ticks <- struct{}{}:
+	case n.ticks <- true:
 	case <-n.done:
 	default:
 		n.raw.logger.Warningf("raft.node: dropped a tick because the node is too busy")
