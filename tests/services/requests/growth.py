@@ -7,6 +7,7 @@ Cost is measured as the CPU time of the node's process, so the results hardly de
 or its load. Each test compares the cost of the same work at two sizes.
 """
 
+import itertools
 import os
 import socket
 import time
@@ -142,20 +143,28 @@ class Growth(ServiceTest):
         one = self.start(1, "--snapshot-entries", "10", "--catch-up-entries", "5")
         self.send(one, [("PUT", f"/{i}", b"x" * 1_000_000) for i in range(80)], 4)
         wait_until("a first snapshot", lambda: one.status()["snapshot_index"] > 0)
-        during = 0
+        members = itertools.count(2)
 
-        def has_snapshot():
-            nonlocal during
-            if (status := one.status())["snapshot_index"] < added:
-                during = status["applied"] - added
-            return status["snapshot_index"] >= added
-
-        with writing(one, b"x"):
+        def writes_during_a_snapshot():
             # A new member needs a snapshot whose membership includes it.
-            answer = one.ask("POST", "/2", f"http://127.0.0.1:{free_port()}".encode())
-            added = int(answer.headers["Raft-Index"])
-            wait_until("a new snapshot", has_snapshot)
-        self.assertGreater(during, 5, "no write was applied while the snapshot was made")
+            url = f"http://127.0.0.1:{free_port()}".encode()
+            added = int(one.ask("POST", f"/{next(members)}", url).headers["Raft-Index"])
+            applied = 0
+
+            def new_snapshot():
+                nonlocal applied
+                if (status := one.status())["snapshot_index"] >= added:
+                    return status["snapshot_index"]
+                applied = status["applied"]
+                return None
+
+            index = wait_until("a new snapshot", new_snapshot)
+            return applied - index
+
+        # On a busy disk, a snapshot can end before the next write is synced. A service whose
+        # snapshots stop the writes applies none, however many snapshots it makes.
+        with writing(one, b"x"):
+            wait_until("writes during a snapshot", lambda: writes_during_a_snapshot() > 5)
 
 
 if __name__ == "__main__":
