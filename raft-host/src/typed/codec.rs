@@ -33,6 +33,48 @@ pub(super) fn encode_command<T: Serialize + DeserializeOwned>(
     Ok(bytes)
 }
 
+/// Decodes a committed command, which another version of the application may have encoded.
+pub(super) fn decode_command<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+    let command = decode(bytes)?;
+    let mut len = Length(0);
+    if rmp_serde::encode::write_named(&mut len, &command).is_err() || len.0 == bytes.len() {
+        return Ok(command);
+    }
+    // The re-encoded command differs in length from `bytes`, so the proposer's version of the
+    // command type had different fields. Decoding may have filled in missing fields with defaults,
+    // which must be constant. To detect a default that varies, decode `bytes` again and compare the
+    // encodings of both decoded commands. Sort each encoding's bytes, so that the iteration order
+    // of a `HashMap` does not matter. The comparison says nothing if one command's own encodings
+    // differ, as with a nonce.
+    let [first, again, second] = [&command, &command, &decode(bytes)?].map(|command| {
+        let mut bytes = encode(command).unwrap_or_default();
+        bytes.sort_unstable();
+        bytes
+    });
+    if first == again && first != second {
+        return Err(
+            "the encoded value is missing a field whose default varies: make that default \
+             constant"
+                .to_owned(),
+        );
+    }
+    Ok(command)
+}
+
+/// Counts the bytes that are written.
+struct Length(usize);
+
+impl Write for Length {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0 += bytes.len();
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
 /// Encodes a command's result or rejection. If encoding fails, the error is returned to the
 /// proposer in place of the result. The failure must not stop the member: it would occur on every
 /// member, and so stop the whole group.

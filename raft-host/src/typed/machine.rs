@@ -157,7 +157,7 @@ impl<S: StateMachine> crate::StateMachine for Adapter<S> {
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, crate::ApplyError> {
         // Stop this member if it cannot decode the command. Rejecting the command would make this
         // member diverge from members that can decode it.
-        let command = codec::decode(command).map_err(|why| {
+        let command = codec::decode_command(command).map_err(|why| {
             crate::ApplyError::Failed(format!("command {} cannot be decoded: {why}", at.index))
         })?;
         match lock(&self.0).apply(command, at) {

@@ -341,16 +341,14 @@ fn next_number() -> u64 {
 }
 
 #[test]
-fn verify_finds_members_that_gave_an_old_command_different_defaults() {
-    let cluster = Cluster::founded(&[1, 2]);
-    let old = [1, 2].map(|host| open::<Last<Old>>(&cluster, host));
-    old[0].propose(&Old { name: String::new() }).unwrap();
-    for group in old {
-        group.close().unwrap();
-    }
-    let new = [1, 2].map(|host| open::<Last<Numbered>>(&cluster, host));
-    new[0].barrier().unwrap();
-    assert_eq!(new[0].verify().unwrap().differing, [1, 2]);
+fn a_member_stops_if_decoding_an_old_command_gives_varying_values() {
+    let cluster = Cluster::founded(&[1]);
+    let old = open::<Last<Old>>(&cluster, 1);
+    old.propose(&Old { name: String::new() }).unwrap();
+    old.close().unwrap();
+    let new = cluster.host(1).typed_group(2, Last::<Numbered>::default());
+    let error = new.and_then(|new| new.read(|_| ())).unwrap_err();
+    assert!(error.reason.contains("a field whose default varies"), "{error}");
 }
 
 /// A value whose encoding differs each time, as that of an encrypted field does.
