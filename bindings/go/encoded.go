@@ -64,10 +64,17 @@ func (rn *RawNode) ReadyEncoded() (out EncodedReady) {
 }
 
 // StepEncoded takes an encoded message from a peer. The caller may reuse data when the call
-// returns. After an error, drop the message and continue: it is a [RefusedError] for invalid bytes,
-// ErrStepLocalMsg for a type that never travels, such as a storage thread's response, and
-// ErrStepPeerNotFound for a response from outside the group.
-func (rn *RawNode) StepEncoded(data []byte) error { return rn.translate(rn.node.StepEncoded(data)) }
+// returns. It returns the errors of Step, and a [RefusedError] for invalid bytes. It takes only
+// what members send to each other: a storage thread's response gives ErrStepLocalMsg.
+//
+// The payloads of the entries in a later Ready may share one allocation. Clone a payload, or a part
+// of it, to keep it for long.
+func (rn *RawNode) StepEncoded(data []byte) error {
+	if len(data) == 0 { // Protobuf would decode this as a MsgHup.
+		return &RefusedError{capi.RefusalMalformed, "message refused: it is empty"}
+	}
+	return rn.translate(rn.node.StepEncoded(data))
+}
 
 // EncodedNode is a [Node] that also treats messages as bytes. Each Node of this package is one:
 //
@@ -82,21 +89,11 @@ type EncodedNode interface {
 	StepEncoded(ctx context.Context, data []byte) error
 }
 
-// wake makes the node's goroutine look at the node's state again, as a waiting tick does anyway. A
-// channel of its own would slow down the select of every node.
-func (n *node) wake() {
-	if len(n.ticks) == 0 {
-		select {
-		case n.ticks <- false:
-		default:
-		}
-	}
-}
-
 // ReadyEncoded implements [EncodedNode].
 func (n *node) ReadyEncoded() <-chan EncodedReady {
 	if !n.wantsEncoded.Swap(true) {
-		n.wake()
+		// Wake the node's goroutine, which may already offer a Ready in the other form only.
+		n.Status()
 	}
 	return n.encodedReadies
 }
@@ -104,21 +101,21 @@ func (n *node) ReadyEncoded() <-chan EncodedReady {
 // proposalStart is the type field of a MsgProp. Protobuf's encoders write that field first.
 var proposalStart = []byte{1 << 3, byte(pb.MsgProp)}
 
-// StepEncoded implements [EncodedNode]. It steps on the caller's goroutine, so that it needs no
-// copy of data and can return the error.
+// StepEncoded implements [EncodedNode]. It waits until the node's goroutine has stepped the
+// message, so that it needs no copy of data and can return the error.
 func (n *node) StepEncoded(ctx context.Context, data []byte) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-n.done:
-		return ErrStopped
-	default:
-	}
 	if bytes.HasPrefix(data, proposalStart) {
 		if m := new(pb.Message); proto.Unmarshal(data, m) == nil && m.GetType() == pb.MsgProp {
 			return n.step(ctx, m)
 		}
 	}
-	defer n.wake()
-	return n.raw.StepEncoded(data)
+	result := make(chan error, 1)
+	select {
+	case n.messages <- incoming{data: data, result: result}:
+		return <-result
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-n.done:
+		return ErrStopped
+	}
 }

@@ -345,9 +345,9 @@ func TestInvalidAndLocalBytesAreRefused(t *testing.T) {
 	node, _ := startEncoded(t, 1, 1, 2)
 	large := from2(pb.MsgApp, 1, entry(1, 1, strings.Repeat("x", 140<<10)))
 	proposal := from2(pb.MsgProp, 0, entry(0, 0, "a"))
-	invalid := [][]byte{[]byte("no message"), large[:len(large)-1], proposal[:len(proposal)-1],
+	invalid := [][]byte{nil, []byte("no message"), large[:len(large)-1], proposal[:len(proposal)-1],
 		bytes.Repeat([]byte{0xff}, len(large)), from2(pb.MsgHeartbeat, 0)}
-	local := [][]byte{nil, from2(pb.MsgHup, 0), marshal(&pb.Message{
+	local := [][]byte{from2(pb.MsgHup, 0), marshal(&pb.Message{
 		Type: pb.MsgStorageAppendResp.Enum(), From: ref(LocalAppendThread), To: ref(uint64(1))})}
 	for _, step := range []func([]byte) error{
 		raw.StepEncoded, func(data []byte) error { return node.StepEncoded(t.Context(), data) },
@@ -399,6 +399,23 @@ func TestEncodedProposalWaitsForALeader(t *testing.T) {
 		must(t, n.StepEncoded(t.Context(), from2(pb.MsgHeartbeat, 1)))
 		must(t, n.StepEncoded(t.Context(), proposal))
 	})
+}
+
+func TestBytesDoNotOvertakeAnEarlierStep(t *testing.T) {
+	for range 20 {
+		n, _ := startEncoded(t, 1, 1, 2)
+		heartbeat := &pb.Message{
+			Type: pb.MsgHeartbeat.Enum(), From: ref(uint64(2)), To: ref(uint64(1)),
+			Term: ref(uint64(5)),
+		}
+		must(t, n.Step(t.Context(), heartbeat))
+		// If the earlier term came first, the node would append this entry.
+		must(t, n.StepEncoded(t.Context(), from2(pb.MsgApp, 4, entry(1, 4, "stale"))))
+		if rd := <-n.ReadyEncoded(); len(rd.Entries) > 0 {
+			t.Fatalf("the node appended %v", rd.Entries)
+		}
+		n.Stop()
+	}
 }
 
 func TestStoppedNodeRefusesBytes(t *testing.T) {

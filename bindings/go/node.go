@@ -85,6 +85,13 @@ type proposal struct {
 	result  chan error
 }
 
+// incoming is a message to step: either decoded, or as bytes whose sender waits for the result.
+type incoming struct {
+	message *pb.Message
+	data    []byte
+	result  chan error
+}
+
 // change is a request to apply a membership change.
 type change struct {
 	cc     pb.ConfChangeI
@@ -95,11 +102,11 @@ type change struct {
 // in etcd's raft.
 type node struct {
 	proposals chan proposal
-	messages  chan *pb.Message
+	messages  chan incoming
 	changes   chan change
 	readies   chan Ready
 	advances  chan struct{}
-	ticks     chan bool // A false value only wakes the goroutine.
+	ticks     chan struct{}
 	statuses  chan chan Status
 	stop      chan struct{}
 	done      chan struct{}
@@ -122,11 +129,11 @@ const waitingTicks = 128
 func newNode(rn *RawNode) *node {
 	return &node{
 		proposals: make(chan proposal),
-		messages:  make(chan *pb.Message),
+		messages:  make(chan incoming),
 		changes:   make(chan change),
 		readies:   make(chan Ready),
 		advances:  make(chan struct{}),
-		ticks:     make(chan bool, waitingTicks),
+		ticks:     make(chan struct{}, waitingTicks),
 		statuses:  make(chan chan Status),
 		stop:      make(chan struct{}),
 		done:      make(chan struct{}),
@@ -286,7 +293,7 @@ func (l *loop) poll() (stopped, took bool) {
 	case p := <-l.proposals:
 		l.propose(p)
 	case m := <-l.messages:
-		l.warn(l.raw.take(m))
+		l.take(m)
 	case <-l.stop:
 		return true, false
 	default:
@@ -301,13 +308,11 @@ func (l *loop) wait() error {
 	case p := <-l.proposals:
 		l.propose(p)
 	case m := <-l.messages:
-		l.warn(l.raw.take(m))
+		l.take(m)
 	case c := <-l.changes:
 		c.result <- l.applyConfChange(c.cc)
-	case isTick := <-l.ticks:
-		if isTick {
-			l.warn(l.raw.tick())
-		}
+	case <-l.ticks:
+		l.warn(l.raw.tick())
 	case l.readies <- l.ready.Ready:
 		l.onReceived()
 	case l.encodedReadies <- l.encoded:
@@ -330,6 +335,14 @@ func (l *loop) onReceived() {
 	l.ready, l.readies, l.encoded, l.encodedReadies = capi.Ready{}, nil, EncodedReady{}, nil
 	if !l.raw.async {
 		l.advances = l.node.advances
+	}
+}
+
+func (l *loop) take(m incoming) {
+	if m.result != nil {
+		m.result <- l.raw.StepEncoded(m.data)
+	} else {
+		l.warn(l.raw.take(m.message))
 	}
 }
 
@@ -399,7 +412,7 @@ func (n *node) Stop() {
 // Tick never blocks: ticks are dropped while the node is too busy.
 func (n *node) Tick() {
 	select {
-	case n.ticks <- true:
+	case n.ticks <- struct{}{}:
 	case <-n.done:
 	default:
 		n.raw.logger.Warningf("raft.node: dropped a tick because the node is too busy")
@@ -471,7 +484,7 @@ func (n *node) step(ctx context.Context, m *pb.Message) error {
 		return n.propose(ctx, proposal{message: m})
 	}
 	select {
-	case n.messages <- m:
+	case n.messages <- incoming{message: m}:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -541,7 +554,7 @@ func (n *node) Status() Status {
 // inform passes a locally generated message to the node's goroutine, which steps it.
 func (n *node) inform(ctx context.Context, m *pb.Message) {
 	select {
-	case n.messages <- m:
+	case n.messages <- incoming{message: m}:
 	case <-ctx.Done():
 	case <-n.done:
 	}

@@ -90,7 +90,9 @@ func (n *Node) largeAppend(data []byte) *pb.Message {
 			rest = rest[size:]
 			continue
 		}
-		if m := new(pb.Message); size >= largeEntry && proto.Unmarshal(data, m) == nil {
+		// The size includes the entry's few other fields, so the upper limit needs some room.
+		fits := size >= largeEntry && size <= C.RAFTCORE_KEPT_MAX+largeEntry
+		if m := new(pb.Message); fits && proto.Unmarshal(data, m) == nil && m.GetTo() != 0 {
 			return m
 		}
 		break
