@@ -14,7 +14,7 @@ from ._host.typed import exact, released
 from ._host.typed.classes import Classes
 from ._host.typed.codec import IS_COMMAND, Codec, WholeState
 from ._host.typed.compare import is_identical
-from ._host.typed.parts import Attributes, path_to_cycle
+from ._host.typed.parts import path_to_cycle
 
 __all__ = ["MsgspecCodec"]
 
@@ -98,8 +98,3 @@ class MsgspecCodec(Codec):
     def _checks_itself(self) -> bool:
         kind = type(self)
         return kind.encode is MsgspecCodec.encode and kind.decode is MsgspecCodec.decode
-
-    def _as_digested(self, value: object) -> tuple[object, Attributes]:
-        if self._checks_itself():
-            return value, exact.stored_attributes(value, self._classes.extended)
-        return super()._as_digested(value)

@@ -2,7 +2,6 @@
 raftcore release changes."""
 
 import dataclasses
-import dis
 import enum
 import inspect
 import itertools
@@ -243,26 +242,17 @@ class LateModel(pydantic.BaseModel):
 def test_decoding_never_returns_an_incomplete_value_if_post_init_fails(kind, monkeypatch):
     plan = dataclasses.make_dataclass("Plan", [("visit", kind | None)])
     codec, value = MsgspecCodec(plan), plan(kind(seat=12))
-    stored = codec.encode(value)
+    exact, released = codec.encode(value), ["Plan", {"visit": {"seat": 12}}]
     monkeypatch.setattr(Office, "is_open", False)
-    if kind is LateLock:
-        with pytest.raises(TypeError, match=r"before setting `row`: too late. Set the"):
-            codec.decode(stored)
-    else:
-        assert (codec.decode(stored), vars(codec.decode(stored).visit)) == (
-            value,
-            vars(value.visit),
-        )
-
-
-@pytest.mark.parametrize("base", [Late, LateLock, LateModel])
-def test_a_value_of_release_0_1_2_that_may_be_incomplete_causes_one_warning(
-    base, monkeypatch, caplog
-):
-    codec = MsgspecCodec(type("Visit", (base,), {}))
-    monkeypatch.setattr(Office, "is_open", False)
-    assert [codec.decode(["Visit", {"seat": 12}]).seat for _ in range(2)] == [12, 12]
-    assert caplog.text.count("too late. The stored value is used, but may lack attributes") == 1
+    for plain in (exact, released):
+        if plain is exact and kind is not LateLock:
+            assert (codec.decode(plain), vars(codec.decode(plain).visit)) == (
+                value,
+                vars(value.visit),
+            )
+            continue
+        with pytest.raises(TypeError, match=r"before setting `_?row`: too late. Set the"):
+            codec.decode(plain)
 
 
 @pytest.mark.parametrize("style", ["model", "strict model"])
@@ -351,8 +341,33 @@ def test_an_enum_member_keeps_its_meaning(base):
             read("OPEN HELD PAID", value)
 
 
-def test_the_codec_reads_no_source_and_no_instructions(monkeypatch):
+def test_the_codec_reads_no_source(monkeypatch):
     value = job("hook", **NEW_FIELDS)("a")
-    for module, name in ((inspect, "getsource"), (dis, "get_instructions")):
-        monkeypatch.setattr(module, name, lambda *_: pytest.fail("the code was read"))
+    monkeypatch.setattr(inspect, "findsource", lambda *_: pytest.fail("the source was read"))
     assert read_by(type(value), value) == value
+
+
+def test_a_hook_that_0_1_3_ran_is_not_run_again():
+    @dataclasses.dataclass
+    class Cart:
+        prices: list[int]
+
+        def __post_init__(self):
+            if sum(self.prices) > 100:
+                self.discount = 5
+
+    nodes = [["record", "Cart", {"prices": [1]}, {}, {}, ["discount"]], ["list", None, 200]]
+    assert vars(MsgspecCodec(Cart).decode(["Cart", None, {}, None, nodes])) == {"prices": [200]}
+
+
+def test_an_old_strict_model_with_a_serializer_ignores_a_new_field_that_has_its_default():
+    name = Annotated[str, pydantic.PlainSerializer(str.upper), pydantic.AfterValidator(str.lower)]
+    define = partial(pydantic.create_model, "Job", __config__={"extra": "forbid"}, name=name)
+    assert read_by(old := define(), define(retries=(int, 3))(name="a")) == old(name="a")
+
+
+def test_a_default_from_a_factory_need_not_pass_the_validators():
+    name = Annotated[str, pydantic.AfterValidator(str.upper)]
+    kind = pydantic.create_model("Job", name=(name, pydantic.Field(default_factory=lambda: "anon")))
+    codec = MsgspecCodec(kind)
+    assert codec.decode(codec._encode_checked(kind(), True)).name == "anon"

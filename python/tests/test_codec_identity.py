@@ -25,13 +25,23 @@ import msgspec
 import pydantic
 import pytest
 from conftest import Jobs
-from generated_values import LEAVES, UNKNOWN_LEAVES, ZONES, Color, Generator, Plot, Text, observed
+from generated_values import (
+    LEAVES,
+    UNKNOWN_LEAVES,
+    ZONES,
+    Color,
+    Generator,
+    OtherUtc,
+    Plot,
+    Text,
+    observed,
+)
 
 import raftcore as raft
 from raftcore._host.digest import digest_of
 from raftcore._host.native import _decode, _encode_state
 from raftcore.codecs import MsgspecCodec
-from raftcore.testing._states import describe_state
+from raftcore.testing._states import describe, describe_state
 
 
 def restored(state, codec):
@@ -502,11 +512,15 @@ def test_a_custom_codec_is_not_refused_for_harmless_differences_after_decoding()
 
 def test_a_defaultdict_whose_factory_depends_on_an_object_is_refused_without_a_call():
     numbers, table = itertools.count(), defaultdict()
-    factories = (numbers.__next__, lambda: next(numbers), partial(next, numbers), table.__len__)
+    free = [1, 1, 1, 1]
+    factories = [numbers.__next__, lambda: next(numbers), partial(next, numbers), table.__len__]
+    factories += [free.pop, lambda: len(free)]
     for table.default_factory in factories:
         with pytest.raises(TypeError, match="use a dict, and `setdefault`"):
             restored(table, MsgspecCodec())
-    assert next(numbers) == 0
+    assert (next(numbers), len(free)) == (0, 4)
+    for table.default_factory in (free.copy, lambda: list(free), partial(list, free), list[int]):
+        assert restored(table, MsgspecCodec())["a"] == table.default_factory()
 
 
 @pytest.mark.parametrize("address", list(UNKNOWN_LEAVES))
@@ -566,3 +580,34 @@ def test_comparing_states_covers_what_is_stored_and_runs_no_validator():
         assert len(set(map(compare, hotels))) == len(hotels)
         assert compare(after_a_read) == compare(hotels[0])
     assert not calls
+
+
+def test_comparing_states_does_not_follow_a_pointer_to_the_parent():
+    @dataclass(frozen=True)
+    class Family:
+        children: tuple[Any, ...]
+
+        def __post_init__(self):
+            for child in self.children:
+                object.__setattr__(child, "parent", self)
+
+    class Town(Jobs, codec=MsgspecCodec(Family)):
+        def __init__(self, count):
+            self.jobs = Family(tuple(Family(()) for _ in range(count)))
+
+    assert digest_of(Town(2)) == digest_of(Town(2)) != digest_of(Town(3))
+
+
+def test_the_test_kit_ignores_the_class_of_a_time_zone_with_a_fixed_offset():
+    noon = datetime(2030, 1, 2, 12, tzinfo=UTC)
+    assert (
+        describe(noon)
+        == describe(noon.astimezone(OtherUtc()))
+        != describe(noon.astimezone(ZONES[2]))
+    )
+
+
+def test_a_secret_that_a_default_factory_fetches_is_not_stored_in_clear_text():
+    keys = pydantic.Field(default_factory=lambda: ["secret"])
+    kind = pydantic.create_model("Safe", keys=(list[Scrambled], keys))
+    assert "secret" not in repr(MsgspecCodec(kind).encode(kind()))

@@ -15,7 +15,14 @@ from typing import Any
 from .saving import saved_state
 from .state_machine import StateMachine
 from .typed.codec import Codec
-from .typed.parts import _CONTAINERS, _IMMUTABLE, Attributes, _attributes, is_mutable
+from .typed.parts import (
+    _CONTAINERS,
+    _IMMUTABLE,
+    Attributes,
+    _attributes,
+    compared_attributes,
+    is_mutable,
+)
 
 _LONGEST_TEXT = 100
 
@@ -144,13 +151,12 @@ class _TypedGraph(_Graph):
 def _typed(value: object, codec: Codec) -> str:
     """Serialize a value for the state digest, as its codec stores it. The codec's output is not
     used directly, because the codec may write the items of a set in any order."""
-    with suppress(TypeError, RecursionError):
-        stored, attributes = codec._as_digested(value)
-        try:
-            return _Tree(None, attributes).text(stored)
-        except _Cycle:
-            if codec._checks_itself():
-                return _TypedGraph(None, attributes).whole(stored)
+    with suppress(TypeError, _Cycle):
+        if not codec._checks_itself():
+            return _Tree(None).text(codec.decode(codec.encode(value)))
+        with suppress(_Cycle):
+            return _Tree(None, compared_attributes).text(value)
+        return _TypedGraph(None, compared_attributes).whole(value)
     # The value cannot be inspected, so use the codec's output.
     return _Tree(None).text(codec.encode(value))
 

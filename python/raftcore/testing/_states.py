@@ -7,17 +7,18 @@ import hashlib
 import io
 from collections import deque
 from collections.abc import Callable
-from functools import partial
+from datetime import datetime, time
 from typing import Any, BinaryIO
 
 from .._host.saving import check_written, saved_state, write_and_flush
 from .._host.state_machine import StateMachine
-from .._host.typed.parts import _SIMPLE, Attributes, _attributes, parts
+from .._host.typed.compare import fixed_zone
+from .._host.typed.parts import _SIMPLE, compared_attributes, parts
 
 _COLLECTIONS: tuple[type[Any], ...] = (list, tuple, deque)
 
 
-def describe(value: Any, attributes: Attributes = _attributes, outer: tuple[int, ...] = ()) -> str:
+def describe(value: Any, outer: tuple[int, ...] = ()) -> str:
     """Describe `value` as a string. Equal values give equal strings, even if sets within them
     iterate in different orders."""
     kind = value.__class__
@@ -25,22 +26,24 @@ def describe(value: Any, attributes: Attributes = _attributes, outer: tuple[int,
         return repr(value)
     if id(value) in outer:
         return "..."
-    inner = partial(describe, attributes=attributes, outer=(*outer, id(value)))
+    outer = (*outer, id(value))
     if issubclass(kind, set | frozenset):
-        return "{" + ", ".join(sorted(map(inner, value))) + "}"
+        return "{" + ", ".join(sorted(describe(item, outer) for item in value)) + "}"
     if issubclass(kind, dict):
-        pairs = (f"{inner(key)}: {inner(it)}" for key, it in value.items())
+        pairs = (f"{describe(key, outer)}: {describe(it, outer)}" for key, it in value.items())
         return "{" + ", ".join(pairs) + "}"
     if issubclass(kind, _COLLECTIONS):
-        items = ", ".join(map(inner, value))
+        items = ", ".join(describe(item, outer) for item in value)
         return f"({items})" if issubclass(kind, tuple) else f"[{items}]"
-    fields = attributes(value)
+    if zone := issubclass(kind, datetime | time) and fixed_zone(value.tzinfo):
+        return repr(value.replace(tzinfo=zone))
+    fields = compared_attributes(value)
     if fields is None and kind.__repr__ is object.__repr__:
         # The default repr contains the object's address, so describe its attributes instead.
         fields = getattr(value, "__dict__", {})
     if fields is None:
         return repr(value)
-    shown = ", ".join(f"{name}={inner(item)}" for name, item in fields.items())
+    shown = ", ".join(f"{name}={describe(item, outer)}" for name, item in fields.items())
     return f"{kind.__qualname__}({shown})"
 
 
@@ -61,10 +64,7 @@ def describe_state(machine: StateMachine, digest: Callable[[Any], object] | None
     if digest is not None:
         return describe(digest(machine))
     if type(machine).save_to is StateMachine.save_to:
-        state, codec = saved_state(machine), machine._raftcore_codec
-        if codec is not None and codec._checks_itself():
-            return describe(*codec._as_digested(state))
-        return describe(state)
+        return describe(saved_state(machine))
     if (own := machine.state_digest()) is not None:
         return describe(own)
     write: Callable[[BinaryIO], object] = machine.save_to

@@ -82,7 +82,9 @@ def rewritten_fields(model: Any, plain: Any, record: Record) -> list[str]:
     names: list[str] = []
     for name, field in record.fields.items():
         with suppress(Exception):
-            if field.is_default(part := getattr(model, name)) or is_visible(name, part):
+            part = getattr(model, name)
+            # A default is no secret, unless a factory has fetched it.
+            if (not (field.factory and part) and field.is_default(part)) or is_visible(name, part):
                 continue
         names.append(name)
     return names

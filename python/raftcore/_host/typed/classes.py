@@ -59,7 +59,9 @@ class Classes:
     def extended(self) -> Classes:
         """These classes and those that can be found only later, such as a model that is defined
         below the model that uses it."""
-        more = copy.deepcopy(self)
+        more = copy.copy(self)
+        more.names, more.leaves = dict(self.names), dict(self.leaves)
+        more._classes = dict(self._classes)
         more.is_extended = True
         pending: list[Any] = list(self.names)
         # `pending` grows during this iteration.
@@ -74,9 +76,9 @@ class Classes:
                         pending.append(part)
                     elif is_leaf(part) or hasattr(part, "__get_pydantic_core_schema__"):
                         more.leaves.setdefault(part.__name__, part)
-            for name in (kind.__name__, kind.__qualname__):
-                if more._classes.setdefault(name, kind) is kind:
-                    more.names.setdefault(kind, name)
+            # Nested classes often have the same `__name__`.
+            if more._classes.setdefault(kind.__qualname__, kind) is kind:
+                more.names.setdefault(kind, kind.__qualname__)
         return more
 
     def _add_all(self, pending: list[type]) -> list[type]:

@@ -10,8 +10,6 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
-    from .parts import Attributes
-
 #: Whether the value being encoded is part of a command. The application's own codec may wrap
 #: another codec; as a context variable, the flag also reaches that inner codec.
 IS_COMMAND = ContextVar("is_command", default=False)
@@ -64,13 +62,6 @@ class Codec:
         """Return whether this codec's `encode` verifies that its output decodes correctly. If so,
         `encode` also accepts a `WholeState`, which wraps a whole state as one value."""
         return False
-
-    def _as_digested(self, value: object) -> tuple[object, Attributes]:
-        """Return `value` as it would be after a restore, for comparing states, and the function
-        that gives the attributes to compare for each object in it."""
-        from .parts import _attributes  # noqa: PLC0415
-
-        return self.decode(self.encode(value)), _attributes
 
 
 class WholeState:

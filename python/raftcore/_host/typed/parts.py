@@ -53,6 +53,26 @@ def _attributes(value: Any) -> dict[str, Any] | None:
     return None
 
 
+def compared_attributes(value: Any) -> dict[str, Any] | None:
+    """Like `_attributes`, with all that `MsgspecCodec` stores, for comparing states. Of the other
+    attributes and excluded fields, only plain data counts: an object there is usually a helper or
+    a pointer to the parent. A read computes a cached property on only one member."""
+    if (fields := _attributes(value)) is None:
+        return None
+    kind = value.__class__
+    declared = getattr(kind, "model_fields", {}).items()
+    shown = _field_names(kind) or [name for name, it in declared if not it.exclude]
+    return {
+        name: part
+        for name, part in (fields | other_attributes(value, fields)).items()
+        if name in shown or (name not in caches_of(kind) and all(map(_is_data, walk(part))))
+    }
+
+
+def _is_data(value: object) -> bool:
+    return isinstance(value, (*_SIMPLE, *_IMMUTABLE, *_CONTAINERS, deque))
+
+
 def has_fields(kind: type) -> bool:
     """Return whether a class is a dataclass, a msgspec Struct or a pydantic model."""
     return is_model(kind) or _field_names(kind) is not None

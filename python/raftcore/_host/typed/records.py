@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 import dataclasses
 import time
-from collections.abc import Collection
+from collections.abc import Iterable
 from contextlib import suppress
 from functools import cached_property
 from typing import Any
@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from .compare import is_identical
-from .hooks import names_used_by, run_again
+from .hooks import assigned_by, run_again
 from .parts import _SIMPLE, is_model, other_attributes, per_type
 
 # The time between the two calls of a default factory, so that a factory that reads a clock gives
@@ -31,9 +31,9 @@ class Field:
         self.key: str = getattr(info, "encode_name", name)
         # A dataclass may have `pydantic.Field(...)` as a default.
         self._info = info = info.default if type(info.default).__name__ == "FieldInfo" else info
-        self._factory: Any = info.default_factory if callable(info.default_factory) else None
-        self._is_constant = self._factory is None
-        self.has_default = self._factory is not None or not _means_no_default(info.default)
+        self.factory: Any = info.default_factory if callable(info.default_factory) else None
+        self._is_constant = self.factory is None
+        self.has_default = self.factory is not None or not _means_no_default(info.default)
         #: Whether pydantic may need the field to choose among the classes of a union.
         self.is_tag = "Literal" in repr(getattr(info, "annotation", None))
 
@@ -55,9 +55,9 @@ class Field:
 
     def _new_default(self, earlier: dict[str, Any]) -> Any:
         if getattr(self._info, "default_factory_takes_validated_data", False):
-            return self._factory(earlier)
-        if self._factory is not None:
-            return self._factory()
+            return self.factory(earlier)
+        if self.factory is not None:
+            return self.factory()
         # pydantic gives each object a copy of a mutable default.
         is_pydantic = hasattr(self._info, "get_default")
         return self._info.get_default() if is_pydantic else self._info.default
@@ -68,11 +68,12 @@ class Field:
             return adapter(self._info.annotation).validate_python(value)
         return value
 
-    def is_default(self, value: Any) -> bool:
-        """Return whether `value` is identical to this field's constant default."""
+    def is_default(self, value: Any, *, may_call: bool = False) -> bool:
+        """Return whether `value` is identical to this field's constant default. A factory of
+        numbers or strings may hand out ids, so it is called only with `may_call`."""
         kind = value.__class__
-        # A factory of numbers or strings may hand out ids, so it must not be called for this.
-        if self._factory and kind in (int, str) and self._factory is not kind:
+        may_count = self.factory and kind in (int, float, str) and self.factory is not kind
+        if may_count and not may_call:
             return False
         if kind not in self._constants:
             return False
@@ -108,8 +109,7 @@ class Record:
         self._hook: Any = getattr(kind, "__post_init__", None)
         if self.is_model:
             self._hook = kind.model_post_init if kind.__pydantic_post_init__ else None
-        #: The names that `__post_init__` uses.
-        self.hook_names = names_used_by(self._hook, kind)
+        self.assigned_by_hook = assigned_by(self._hook, kind)
 
     def others(self, value: Any) -> dict[str, Any]:
         """Return the attributes of `value` that its class does not declare as fields."""
@@ -154,9 +154,10 @@ class Record:
             fields[name] = stored[name] if name in stored else field.default(fields)
         return fields
 
-    def run_hook(self, value: Any, needed: Collection[str]) -> None:
-        """Run `__post_init__`, which must create the `needed` attributes."""
+    def run_hook(self, value: Any, stored: Iterable[str]) -> None:
+        """Run `__post_init__` to create the attributes that are not in `stored`."""
         if self._hook is not None:
+            needed = self.assigned_by_hook.difference(stored)
             run_again(self._hook, value, *([None] if self.is_model else []), needed=needed)
 
 

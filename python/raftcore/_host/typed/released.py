@@ -111,7 +111,7 @@ def _without_defaults(value: Any, plain: Any) -> Any:
         # An array can lose only its last item.
         can_go = (is_dict or at == len(rest) - 1) and not field.is_tag
         is_set = field.name in getattr(value, "__pydantic_fields_set__", ())
-        if can_go and not is_set and field.is_default(part):
+        if can_go and not is_set and field.is_default(part, may_call=record.is_model):
             del rest[key]
         else:
             rest[key] = _without_defaults(part, rest[key])

@@ -9,8 +9,8 @@ from __future__ import annotations
 
 import typing
 from collections import Counter
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
 from datetime import date, datetime
 from types import UnionType
 from typing import Any
@@ -18,7 +18,7 @@ from typing import Any
 import msgspec
 
 from .annotated import from_plain, paths, to_plain
-from .hooks import run_again
+from .hooks import Unmade, assigned_by, run_again
 from .records import Record, adapter, record_of
 
 _Convert = Callable[[Any, Any], Any]
@@ -35,9 +35,21 @@ def accepted(kind: type, plain: Any) -> Any:
     try:
         return from_plain(kind, plain)
     except Exception:
-        with suppress(Exception):
+        with _attempt():
             return _unvalidated(kind, plain)
         raise
+
+
+@contextmanager
+def _attempt() -> Generator[None]:
+    """Suppress the exceptions of a fallback decoding attempt, so that the caller can
+    raise the original error instead. Only `Unmade` (an attribute could not be recreated)
+    propagates, because it is more informative than the original error."""
+    try:
+        yield
+    except Exception as error:
+        if isinstance(error, Unmade):
+            raise
 
 
 def _unvalidated(kind: type, plain: Any) -> Any:
@@ -72,7 +84,7 @@ def _value(annotation: Any, plain: Any, convert: _Convert) -> Any:
             return _value(arguments[0], plain, convert)
         if origin in (typing.Union, UnionType):
             for option in arguments:
-                with suppress(Exception):
+                with _attempt():
                     return _value(option, plain, convert)
             raise
         if not isinstance(origin, type):
@@ -119,13 +131,14 @@ def _record(record: Record, plain: Any, convert: _Convert) -> Any:
         return record.new_tuple(stored)
     value = record.blank()
     record.assign(value, record.completed(stored))
-    record.run_hook(value, needed=())
+    record.run_hook(value, record.fields)
     if record.is_model:
         value.model_fields_set.update(stored)
         # Run pydantic's `mode="after"` validators, because they may set private attributes.
         for validator in kind.__pydantic_decorators__.model_validators.values():
             if validator.info.mode == "after":
-                run_again(validator.func, value, needed=())
+                needed = assigned_by(validator.func, kind).difference(record.fields)
+                run_again(validator.func, value, needed=needed)
     return value
 
 

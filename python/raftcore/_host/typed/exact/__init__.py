@@ -10,9 +10,9 @@ The node of a record has these items:
 
 0. the name of its class
 1. the fields that differ from their defaults, by name; a class that lacks one is an error
-2. the other fields, which a class may lack; under `UNSTORED`, the attributes that were not stored
+2. the other fields, which a class may lack
 3. the attributes that are not fields
-4. the names that `__post_init__` used, or None if it must run because attributes were not stored
+4. the attributes that `__post_init__` assigned, or None if it must run to create unstored ones
 5. and 6. a model's `model_fields_set` and extra fields
 7. and 8. the names of the hidden fields, and the whole record in the annotated form
 
@@ -22,6 +22,6 @@ whose raw value must not be stored. `write` raises unless the validators recover
 """
 
 from .reader import read
-from .writer import stored_attributes, write
+from .writer import write
 
-__all__ = ["read", "stored_attributes", "write"]
+__all__ = ["read", "write"]

@@ -11,16 +11,20 @@ from uuid import UUID, SafeUUID
 
 import msgspec
 
+from ..compare import fixed_zone
+
 SEQUENCES: dict[str, Any] = {it.__name__: it for it in (list, tuple, set, frozenset, deque)}
 MAPPINGS: dict[str, Any] = {it.__name__: it for it in (dict, OrderedDict, Counter, defaultdict)}
 _SCALARS = (bool, int, float, str, bytes, date, datetime, time, timedelta, timezone, Decimal, UUID)
 FACTORIES: dict[str, Any] = SEQUENCES | MAPPINGS | {it.__name__: it for it in _SCALARS}
-# No field has this name. Release 0.1.3 ignores it, as it ignores any unknown field with a default.
-UNSTORED = ""
 
 
 def _clock(it: datetime | time) -> tuple[Any, ...]:
-    return it.fold, it.hour, it.minute, it.second, it.microsecond, it.tzinfo
+    zone = it.tzinfo
+    if type(zone).__name__ not in LEAVES and (fixed := fixed_zone(zone)):
+        # Some zones with daylight saving time claim their standard offset as fixed.
+        zone = fixed if fixed.utcoffset(None) == it.utcoffset() else zone
+    return it.fold, it.hour, it.minute, it.second, it.microsecond, zone
 
 
 def _time(fold: int, *rest: Any) -> time:

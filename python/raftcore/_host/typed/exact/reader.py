@@ -10,15 +10,17 @@ from typing import Any
 
 from ..classes import Classes
 from ..compare import Constant
-from ..parts import _SIMPLE
+from ..parts import _IMMUTABLE, _SIMPLE
 from ..records import Record, adapter, record_of
 from ..unvalidated import accepted
-from .nodes import FACTORIES, LEAVES, MAPPINGS, SEQUENCES, UNSTORED
+from .nodes import FACTORIES, LEAVES, MAPPINGS, SEQUENCES
 
 # Decoding hashes set items and dict keys. Hashing visits a shared object once for each path to it,
 # so even small data can be costly to hash. The decoder therefore allows only `_MAX_VISITS` times as
 # many visits as the encoded data has items.
 _MAX_VISITS = 256
+# Objects of these types are never part of a reference cycle.
+_FINISHED = (*_SIMPLE, *_IMMUTABLE)
 
 
 def read(nodes: list[Any], classes: Classes) -> Any:
@@ -58,7 +60,7 @@ class _Reader:
         """Give a container its items. In a value with a reference cycle, the `keys` may still be
         incomplete. The container is then filled only when they can be hashed."""
         self._steps.append(step := partial(_refill, container, items))
-        if not (self._has_cycle and any(key.__class__ not in _SIMPLE for key in keys)):
+        if not self._has_cycle or all(isinstance(key, _FINISHED) for key in keys):
             step()
         return container
 
@@ -125,13 +127,16 @@ class _Reader:
         return FACTORIES[item] if kind == "builtin" else self._classes.named(item)
 
     def _record(self, number: int, name: str, *items: Any) -> Any:
-        fields, defaults, others, hook_names = items[:4]
+        fields, defaults, others, assigned = items[:4]
         hidden, plain = items[6:] or ((), None)
         record = record_of(self._classes.named(name))
         if record is None:
             raise TypeError(f"the class {name} of this program has no fields")
         if unknown := {*fields, *hidden} - record.fields.keys():
             raise TypeError(f"the class {name} of this program has no field `{min(unknown)}`")
+        if plain.__class__ is dict:
+            ignored = defaults.keys() - record.fields.keys()
+            plain = {key: it for key, it in plain.items() if key not in ignored}
         value = accepted(record.kind, plain) if hidden else None
         if not record.is_tuple:
             value = self._made[number] = value if hidden else record.blank()
@@ -148,10 +153,9 @@ class _Reader:
         self._steps.append(fill)
         if record.is_model:
             self._complete_model(value, record, stored, *items[4:6])
-        # A hook that uses new names may set a new attribute, which the stored value lacks.
-        if hook_names is None or not set(hook_names).issuperset(record.hook_names):
+        if assigned is None or not record.assigned_by_hook.issubset(assigned):
             self._has_run_hook = True
-            record.run_hook(value, needed=defaults.get(UNSTORED, ()))
+            record.run_hook(value, {*record.fields, *stored, *(assigned or ())})
             fill()
         return value
 

@@ -10,22 +10,20 @@ from functools import partial
 from types import BuiltinFunctionType, FunctionType
 from typing import Any, get_origin
 
+from ... import bytecode
 from ..annotated import rewritten_fields, to_plain
 from ..classes import Classes, is_leaf
-from ..compare import Constant, check_identical, fixed_zone, is_identical
+from ..compare import Constant, check_identical, is_identical
 from ..parts import (
     _CONTAINERS,
     _IMMUTABLE,
     _SIMPLE,
-    Attributes,
-    _attributes,
     caches_of,
-    other_attributes,
     path_to,
 )
 from ..records import Record, adapter, record_of
 from ..unvalidated import accepted
-from .nodes import FACTORIES, LEAF_MODULES, LEAVES, MAPPINGS, SEQUENCES, UNSTORED
+from .nodes import FACTORIES, LEAF_MODULES, LEAVES, MAPPINGS, SEQUENCES
 from .reader import read
 
 # The maximum nesting depth of a value. Decoding is recursive, and must stay below Python's default
@@ -56,7 +54,7 @@ def write(value: object, classes: Classes, *, keeps_sharing: bool) -> list[Any]:
         try:
             check_identical(value, again, keeps_sharing=keeps_sharing)
         except ValueError as error:
-            if not writer.unstored:
+            if not writer.has_unstored:
                 raise
             raise TypeError(
                 f"{error}. Keep state in fields: an attribute that cannot be stored must stay as "
@@ -65,31 +63,13 @@ def write(value: object, classes: Classes, *, keeps_sharing: bool) -> list[Any]:
     return writer.nodes
 
 
-def stored_attributes(value: object, classes: Classes) -> Attributes:
-    """Return a function that gives the attributes that `write` stores for each object in `value`.
-    It leaves out cached properties, because a read computes them on only one member."""
-    writer = _Writer(classes, keeps_sharing=True)
-    with suppress(Exception):
-        writer.item(value)
-
-    def attributes(part: Any) -> dict[str, Any] | None:
-        if (fields := _attributes(part)) is None:
-            return None
-        left_out = caches_of(part.__class__).union(writer.unstored.get(id(part), ()))
-        items = (fields | other_attributes(part, fields)).items()
-        return {name: it for name, it in items if name not in left_out}
-
-    return attributes
-
-
 class _Writer:
     def __init__(self, classes: Classes, keeps_sharing: bool) -> None:
         self.nodes: list[Any] = []
         #: Whether `write` must compare the decoded value with the original, because decoding runs
         #: code that may produce a different value.
         self.needs_check = False
-        #: The names of the attributes that cannot be stored, by the `id()` of their object.
-        self.unstored: dict[int, list[str]] = {}
+        self.has_unstored = False
         self._depth = 0
         self._classes, self._keeps_sharing = classes, keeps_sharing
         # The position in `nodes` of each encoded object, keyed by `id()`. The dict also holds the
@@ -135,8 +115,6 @@ class _Writer:
             if isinstance(value, Enum):
                 return ["enum", stored, self.item(value.value), value.name]
             return ["record", stored, *self._record(value, record_of(kind))]
-        if zone := fixed_zone(value):
-            return self._node(zone)
         for stored, leaf in self._classes.leaves.items():
             # An annotation such as `IPvAnyAddress` stands for classes that do not derive from it.
             with suppress(Exception):
@@ -176,10 +154,7 @@ class _Writer:
                     plain = self._annotated(value, unknown)
                     hidden.append(name)
         remade = record.others(accepted(record.kind, plain)) if hidden else None
-        others, unstored = self._others(value, record, remade)
-        if unstored:
-            defaults[UNSTORED] = unstored
-        node = [fields, defaults, others, None if unstored else record.hook_names]
+        node = [fields, defaults, *self._others(value, record, remade)]
         names = sorted(value.model_fields_set) if record.is_model else None
         if hidden:
             self.needs_check = True
@@ -196,27 +171,23 @@ class _Writer:
             raise _Refusal(*unknown.args) from None
         return plain
 
-    def _others(self, value: Any, record: Record, remade: Any) -> tuple[dict[str, Any], list[str]]:
-        """Write the attributes that are not fields, and return the names of those that cannot be
-        stored. If the record has hidden fields, `remade` has the attributes that decoding them
-        gives. Those are left out, because they may reveal a secret."""
+    def _others(self, value: Any, record: Record, remade: Any) -> list[Any]:
+        """Return items 3 and 4 of a record. If it has hidden fields, `remade` has the attributes
+        that decoding them gives. Those are left out, because they may reveal a secret."""
         others: dict[str, Any] = {}
-        unstored: list[str] = []
+        assigned: list[str] | None = sorted(record.assigned_by_hook)
         for name, part in record.others(value).items():
             if remade is not None and name in caches_of(record.kind):
+                continue
+            if remade and name in remade and is_identical(part, remade[name]):
                 continue
             count = len(self.nodes)
             try:
                 others[name] = self.item(part)
             except TypeError:
-                unstored.append(name)
-            if name in unstored or (remade and name in remade and is_identical(part, remade[name])):
-                others.pop(name, None)
                 self._forget(count)
-        if unstored:
-            self.needs_check = True
-            self.unstored[id(value)] = unstored
-        return others, unstored
+                assigned, self.needs_check, self.has_unstored = None, True, True
+        return [others, assigned]
 
     def _forget(self, count: int) -> None:
         """Remove all nodes but the first `count`."""
@@ -226,20 +197,21 @@ class _Writer:
 
 
 def _holds_only_data(factory: Any) -> bool:
-    """Whether a factory is a function that holds no object, such as a counter or the state machine,
-    that a call could change or depend on."""
+    """Whether a factory holds no object, such as a counter or the state machine, that a call could
+    change or depend on. It may hold containers only to copy them."""
     if factory.__class__ is partial:
-        held = [factory.func, *factory.args]
+        held, names = factory.args, [factory.func.__name__]
     elif factory.__class__ is BuiltinFunctionType:
-        held = [factory.__self__]
+        held, names = [factory.__self__], [factory.__name__]
     elif factory.__class__ is FunctionType:
-        held = [cell.cell_contents for cell in factory.__closure__ or ()]
+        held, names = (
+            [it.cell_contents for it in factory.__closure__ or ()],
+            bytecode.names(factory),
+        )
     else:
-        held = [get_origin(factory) or factory]
-    return all(
-        type(it) in (*_SIMPLE, *_CONTAINERS) or isinstance(it, (type, FunctionType, *_IMMUTABLE))
-        for it in held
-    )
+        return isinstance(get_origin(factory) or factory, type)
+    data = (*_SIMPLE, *_CONTAINERS) if {"copy", *FACTORIES}.issuperset(names) else (*_SIMPLE, tuple)
+    return all(type(it) in data or isinstance(it, (type, FunctionType, *_IMMUTABLE)) for it in held)
 
 
 def _copies(value: object) -> list[object]:
