@@ -12,7 +12,7 @@ from collections import deque, namedtuple
 from datetime import UTC, datetime
 from decimal import Decimal
 from functools import partial
-from typing import Annotated, Literal
+from typing import Annotated, Generic, Literal, TypeVar
 from uuid import uuid4
 
 import msgspec
@@ -371,3 +371,20 @@ def test_a_default_from_a_factory_need_not_pass_the_validators():
     kind = pydantic.create_model("Job", name=(name, pydantic.Field(default_factory=lambda: "anon")))
     codec = MsgspecCodec(kind)
     assert codec.decode(codec._encode_checked(kind(), True)).name == "anon"
+
+
+def test_a_validated_default_follows_the_models_options():
+    config = {"use_enum_values": True, "validate_default": True, "frozen": True}
+    new = pydantic.create_model("Job", __config__=config, name=str, rank=(Priority, Priority.LOW))
+    assert read_by(new, job("model")(name="a")).rank == new(name="a").rank == 1
+
+
+def test_a_generic_model_is_found_after_its_argument_is_renamed():
+    class Page(pydantic.BaseModel, Generic[TypeVar("T")]):
+        size: int
+
+    old, new = (dataclasses.make_dataclass(name, []) for name in ("Job", "Task"))
+    plain = MsgspecCodec(Page[old]).encode(Page[old](size=1))
+    assert type(MsgspecCodec(Page[new], Job=new).decode(plain)) is Page[new]
+    with pytest.raises(TypeError, match=r"Job\] is not among"):
+        MsgspecCodec(Page[new], Page[int]).decode(plain)

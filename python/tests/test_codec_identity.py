@@ -611,3 +611,24 @@ def test_a_secret_that_a_default_factory_fetches_is_not_stored_in_clear_text():
     keys = pydantic.Field(default_factory=lambda: ["secret"])
     kind = pydantic.create_model("Safe", keys=(list[Scrambled], keys))
     assert "secret" not in repr(MsgspecCodec(kind).encode(kind()))
+
+
+@dataclass
+class Catalogue:
+    shelves: list[Shelf]
+
+    def __post_init__(self):
+        self.by_weight = {it.weight: it for it in self.shelves}
+
+    @cached_property
+    def last(self):
+        return self.shelves[-1]
+
+
+def test_a_commands_index_refers_to_its_own_fields():
+    codec, command = MsgspecCodec(Catalogue), Catalogue([Shelf([[1]], 2.0)])
+    plain = codec._encode_checked(command, True)
+    assert command.last is command.shelves[0]
+    assert codec._encode_checked(command, True) == plain
+    after = codec.decode(plain)
+    assert after.by_weight[2.0] is after.last is after.shelves[0]

@@ -107,9 +107,18 @@ class Classes:
 
     def named(self, name: str) -> Any:
         """Return the class that is stored under a name."""
-        if name not in self._classes:
+        if name in self._classes:
+            return self._classes[name]
+        # A generic model's name spells out its arguments, as in `Page[List[int]]`. If they were
+        # renamed or spelled differently since, take the only such model.
+        found = [it for it in self.names if name.startswith(f"{self._origin_name(it)}[")]
+        if len(found) != 1:
             raise TypeError(f"the class {name} is not among those given to MsgspecCodec")
-        return self._classes[name]
+        return found[0]
+
+    def _origin_name(self, kind: type) -> str | None:
+        origin = getattr(kind, "__pydantic_generic_metadata__", {}).get("origin")
+        return origin and self.names.get(origin, origin.__name__)
 
     def _add(self, name: str, kind: type) -> None:
         if kind not in _STANDARD and not _is_supported(kind):

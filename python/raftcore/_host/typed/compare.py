@@ -170,9 +170,11 @@ class _Comparison:
         found = _attributes(value) or {}
         if not self._is_exact:
             return found
-        for kind, name in ((deque, "maxlen"), (defaultdict, "default_factory")):
-            if issubclass(value.__class__, kind):
-                found[name] = getattr(value, name)
+        kind = value.__class__
+        if issubclass(kind, deque):
+            found["maxlen"] = value.maxlen
+        if issubclass(kind, defaultdict):
+            found["default_factory"] = value.default_factory
         return found | other_attributes(value, found)
 
     def _of_sets(self, before: Any, after: Any) -> _Difference:

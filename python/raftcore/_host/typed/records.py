@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 import dataclasses
+import sys
 import time
 from collections.abc import Iterable
 from contextlib import suppress
@@ -25,7 +26,7 @@ class Field:
     """A field of a dataclass, named tuple, msgspec Struct or pydantic model, or a model's private
     attribute. `info` is what the class's own library reports about it."""
 
-    def __init__(self, kind: type, name: str, info: Any) -> None:
+    def __init__(self, kind: Any, name: str, info: Any) -> None:
         self._kind, self.name = kind, name
         #: The key under which msgspec or pydantic serializes the field.
         self.key: str = getattr(info, "encode_name", name)
@@ -65,8 +66,14 @@ class Field:
     def _converted(self, value: Any) -> Any:
         """Return `value` as pydantic converts it to the field's type, such as 0.0 for 0."""
         with suppress(Exception):
-            return adapter(self._info.annotation).validate_python(value)
+            return self._converter.model_validate({"value": value}, by_name=True).value
         return value
+
+    @cached_property
+    def _converter(self) -> Any:
+        """A model that has only this field, with the same options such as `use_enum_values`."""
+        config, annotation = self._kind.model_config, self._info.rebuild_annotation()
+        return sys.modules["pydantic"].create_model("Default", __config__=config, value=annotation)
 
     def is_default(self, value: Any, *, may_call: bool = False) -> bool:
         """Return whether `value` is identical to this field's constant default. A factory of

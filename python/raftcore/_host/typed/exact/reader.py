@@ -21,6 +21,7 @@ from .nodes import FACTORIES, LEAVES, MAPPINGS, SEQUENCES
 _MAX_VISITS = 256
 # Objects of these types are never part of a reference cycle.
 _FINISHED = (*_SIMPLE, *_IMMUTABLE)
+_NOTHING_HIDDEN: Any = ((), None)
 
 
 def read(nodes: list[Any], classes: Classes) -> Any:
@@ -128,13 +129,13 @@ class _Reader:
 
     def _record(self, number: int, name: str, *items: Any) -> Any:
         fields, defaults, others, assigned = items[:4]
-        hidden, plain = items[6:] or ((), None)
+        hidden, plain = items[6:] or _NOTHING_HIDDEN
         record = record_of(self._classes.named(name))
         if record is None:
             raise TypeError(f"the class {name} of this program has no fields")
         if unknown := {*fields, *hidden} - record.fields.keys():
             raise TypeError(f"the class {name} of this program has no field `{min(unknown)}`")
-        if plain.__class__ is dict:
+        if hidden and plain.__class__ is dict:
             ignored = defaults.keys() - record.fields.keys()
             plain = {key: it for key, it in plain.items() if key not in ignored}
         value = accepted(record.kind, plain) if hidden else None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 from collections import defaultdict
+from collections.abc import Sequence
 from contextlib import suppress
 from enum import Enum
 from functools import partial
@@ -72,6 +73,7 @@ class _Writer:
         self.has_unstored = False
         self._depth = 0
         self._classes, self._keeps_sharing = classes, keeps_sharing
+        self._is_command = not keeps_sharing
         # The position in `nodes` of each encoded object, keyed by `id()`. The dict also holds the
         # object, so that Python does not reuse its id.
         self._numbers: dict[int, tuple[int, object]] = {}
@@ -80,11 +82,12 @@ class _Writer:
         if value.__class__ in _SIMPLE:
             return value
         if (known := self._numbers.get(id(value))) is not None:
-            # This object already has a place in `nodes`, so refer to that place. Without
-            # `keeps_sharing`, the writer forgets each object once it is written. Meeting an object
-            # again then means that it contains itself. Some such cycles are not decoded correctly.
-            self.needs_check |= not self._keeps_sharing
-            return [known[0]]
+            is_cycle = self.nodes[known[0]] is None
+            if is_cycle or self._keeps_sharing:
+                # Some cycles are not decoded correctly.
+                self.needs_check |= is_cycle and self._is_command
+                return [known[0]]
+            del self._numbers[id(value)]
         if self._depth == _MAX_DEPTH:
             raise _Refusal(
                 f"objects nest more than {_MAX_DEPTH} deep: refer to them by a key", value
@@ -97,8 +100,6 @@ class _Writer:
             self.nodes[number] = self._node(value)
         finally:
             self._depth -= 1
-        if not self._keeps_sharing:
-            del self._numbers[id(value)]
         return [number]
 
     def _node(self, value: Any) -> list[Any]:
@@ -177,17 +178,28 @@ class _Writer:
         others: dict[str, Any] = {}
         assigned: list[str] | None = sorted(record.assigned_by_hook)
         for name, part in record.others(value).items():
-            if remade is not None and name in caches_of(record.kind):
+            if name in caches_of(record.kind) and (
+                remade is not None or self._is_fresh(value, name)
+            ):
                 continue
             if remade and name in remade and is_identical(part, remade[name]):
                 continue
-            count = len(self.nodes)
+            # Even in a command, an attribute such as an index refers to the fields' own objects.
+            count, kept_sharing = len(self.nodes), self._keeps_sharing
+            self._keeps_sharing = True
             try:
                 others[name] = self.item(part)
             except TypeError:
                 self._forget(count)
                 assigned, self.needs_check, self.has_unstored = None, True, True
+            self._keeps_sharing = kept_sharing
         return [others, assigned]
+
+    def _is_fresh(self, value: Any, name: str) -> bool:
+        """Whether a command's cached property can be computed again. It is then left out, so that
+        the command has the same bytes before and after the property is read."""
+        compute = getattr(value.__class__, name).func
+        return self._is_command and is_identical(getattr(value, name), compute(value))
 
     def _forget(self, count: int) -> None:
         """Remove all nodes but the first `count`."""
@@ -199,6 +211,8 @@ class _Writer:
 def _holds_only_data(factory: Any) -> bool:
     """Whether a factory holds no object, such as a counter or the state machine, that a call could
     change or depend on. It may hold containers only to copy them."""
+    held: Sequence[Any]
+    names: Sequence[str]
     if factory.__class__ is partial:
         held, names = factory.args, [factory.func.__name__]
     elif factory.__class__ is BuiltinFunctionType:
