@@ -294,8 +294,9 @@ def test_a_command_that_pydantic_cannot_store_is_refused_with_its_path(login, me
 
 def test_a_state_keeps_a_models_binary_data_but_refuses_its_secret():
     assert round_trip(Login(data=b"\xff"), MsgspecCodec(Login)).data == b"\xff"
-    with pytest.raises(TypeError, match=r"as another value - at `\$.secret`"):
-        round_trip(Login(secret="hidden"), MsgspecCodec(Login))
+    with pytest.raises(TypeError, match=r"another value - at `\$.logins\['a'\].secret`") as caught:
+        round_trip(Patch(logins={"a": Login(secret="hidden")}), MsgspecCodec(Patch))
+    assert "hidden" not in str(caught.value)
 
 
 def test_a_pydantic_model_round_trips_with_its_defaults_and_its_unset_fields():
