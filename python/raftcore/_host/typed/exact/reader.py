@@ -21,7 +21,6 @@ from .nodes import FACTORIES, LEAVES, MAPPINGS, SEQUENCES
 _MAX_VISITS = 256
 # Objects of these types are never part of a reference cycle.
 _FINISHED = (*_SIMPLE, *_IMMUTABLE)
-_NOTHING_HIDDEN: Any = ((), None)
 
 
 def read(nodes: list[Any], classes: Classes) -> Any:
@@ -129,7 +128,8 @@ class _Reader:
 
     def _record(self, number: int, name: str, *items: Any) -> Any:
         fields, defaults, others, assigned = items[:4]
-        hidden, plain = items[6:] or _NOTHING_HIDDEN
+        plain: Any
+        hidden, plain = items[6:] or ((), {})
         record = record_of(self._classes.named(name))
         if record is None:
             raise TypeError(f"the class {name} of this program has no fields")

@@ -15,13 +15,7 @@ from ... import bytecode
 from ..annotated import rewritten_fields, to_plain
 from ..classes import Classes, is_leaf
 from ..compare import Constant, check_identical, is_identical
-from ..parts import (
-    _CONTAINERS,
-    _IMMUTABLE,
-    _SIMPLE,
-    caches_of,
-    path_to,
-)
+from ..parts import _CONTAINERS, _IMMUTABLE, _SIMPLE, caches_of, path_to
 from ..records import Record, adapter, record_of
 from ..unvalidated import accepted
 from .nodes import FACTORIES, LEAF_MODULES, LEAVES, MAPPINGS, SEQUENCES
@@ -72,8 +66,10 @@ class _Writer:
         self.needs_check = False
         self.has_unstored = False
         self._depth = 0
-        self._classes, self._keeps_sharing = classes, keeps_sharing
+        self._classes = classes
         self._is_command = not keeps_sharing
+        # In a command, this is true only while an attribute that is not a field is written.
+        self._keeps_sharing = keeps_sharing
         # The position in `nodes` of each encoded object, keyed by `id()`. The dict also holds the
         # object, so that Python does not reuse its id.
         self._numbers: dict[int, tuple[int, object]] = {}
@@ -145,32 +141,32 @@ class _Writer:
         defaults: dict[str, Any] = {}
         plain = to_plain(value) if record.has_serializer else None
         hidden = rewritten_fields(value, plain, record) if record.has_serializer else []
+        unknown: _Unknown | None = None
         for name, field in record.fields.items():
             if name not in hidden:
                 part, count = getattr(value, name), len(self.nodes)
                 try:
                     (defaults if field.is_default(part) else fields)[name] = self.item(part)
-                except _Unknown as unknown:
+                except _Unknown as error:
+                    if not self._classes.is_extended:
+                        raise
                     self._forget(count)
-                    plain = self._annotated(value, unknown)
                     hidden.append(name)
-        remade = record.others(accepted(record.kind, plain)) if hidden else None
+                    unknown = error
+        try:
+            plain = to_plain(value) if hidden and not record.has_serializer else plain
+            remade = record.others(accepted(record.kind, plain)) if hidden else None
+        except Exception:
+            if unknown is None:
+                raise
+            # The record's library cannot store that object either.
+            raise _Refusal(*unknown.args) from None
         node = [fields, defaults, *self._others(value, record, remade)]
         names = sorted(value.model_fields_set) if record.is_model else None
         if hidden:
             self.needs_check = True
             return [*node, names, None, hidden, plain]
         return [*node, names, self.item(value.__pydantic_extra__)] if record.is_model else node
-
-    def _annotated(self, value: Any, unknown: _Unknown) -> Any:
-        """Return the annotated form of a record that holds an object of an unknown class."""
-        if not self._classes.is_extended:
-            raise unknown
-        try:
-            accepted(value.__class__, plain := to_plain(value))
-        except Exception:
-            raise _Refusal(*unknown.args) from None
-        return plain
 
     def _others(self, value: Any, record: Record, remade: Any) -> list[Any]:
         """Return items 3 and 4 of a record. If it has hidden fields, `remade` has the attributes
@@ -218,10 +214,8 @@ def _holds_only_data(factory: Any) -> bool:
     elif factory.__class__ is BuiltinFunctionType:
         held, names = [factory.__self__], [factory.__name__]
     elif factory.__class__ is FunctionType:
-        held, names = (
-            [it.cell_contents for it in factory.__closure__ or ()],
-            bytecode.names(factory),
-        )
+        held = [it.cell_contents for it in factory.__closure__ or ()]
+        names = bytecode.names(factory)
     else:
         return isinstance(get_origin(factory) or factory, type)
     data = (*_SIMPLE, *_CONTAINERS) if {"copy", *FACTORIES}.issuperset(names) else (*_SIMPLE, tuple)
