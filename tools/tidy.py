@@ -61,10 +61,10 @@ WORDS = {"situation_outcome"}
 # Each tuple has a reference page, a source file, and a pattern for the names in that source file
 # that the page must list.
 REFERENCES = [
-    ("docs/src/host-options.md", "raft-host/src/options.rs", r"^    pub (\w+): "),
-    ("docs/src/host-monitoring.md", "raft-host/src/metrics.rs",
+    ("docs/src/host-options.md", "raft-host/src/types/options.rs", r"^    pub (\w+): "),
+    ("docs/src/host-monitoring.md", "raft-host/src/types/metrics.rs",
      r'(?:\(f, |gauge\(|counter\()"(\w+)", '),
-    ("docs/src/host-monitoring.md", "raft-host/src/event.rs", r"^    ([A-Z]\w+) \{"),
+    ("docs/src/host-monitoring.md", "raft-host/src/types/event.rs", r"^    ([A-Z]\w+) \{"),
 ]
 
 

@@ -94,85 +94,63 @@
 //! before, or has agreed to use next.
 #![forbid(unsafe_code)]
 
-mod address;
-mod background;
-mod backup;
-#[doc(hidden)]
-pub mod binding;
-mod calls;
-mod codec;
-#[doc(hidden)]
-pub mod control;
+// Each module below imports only the modules that are declared before it.
+
+mod types;
+
 #[doc(hidden)]
 pub mod engine;
-mod error;
-mod event;
-mod group;
-mod histogram;
-mod host;
-mod json;
-mod lead;
-mod maintenance;
-mod members;
-mod metrics;
-mod opening;
-mod operations;
-mod options;
-#[doc(hidden)]
-pub mod paths;
-mod pending;
-mod reads;
-mod recover;
-#[doc(hidden)]
-pub mod repair;
-mod replay;
-mod restore;
+
 mod runtime;
-mod session;
-mod stack;
-mod state_machine;
-mod status;
-mod stderr;
+
+mod offline;
+
+mod api;
+
 pub mod testing;
-#[cfg(feature = "tracing")]
-mod traces;
+
 #[cfg(feature = "serde")]
 pub mod typed;
-mod verification;
 
-pub use crate::backup::{BackupInfo, check_backup};
 #[doc(hidden)]
-pub use crate::backup::{backup_stored_snapshot, has_snapshot};
-pub use crate::calls::{Answer, Callback};
-pub use crate::error::{Error, ErrorDetail, ErrorKind};
-pub use crate::event::Event;
-pub use crate::group::Group;
-pub use crate::histogram::Histogram;
-pub use crate::host::Host;
-pub use crate::lead::Leadership;
-pub use crate::metrics::Metrics;
-pub use crate::opening::NewGroup;
-pub use crate::options::{FirstStart, OnEvent, Options};
-pub use crate::pending::Pending;
-pub use crate::recover::{
+pub use crate::api::binding;
+pub use crate::api::group::Group;
+pub use crate::api::host::Host;
+pub use crate::api::leader_task::Leadership;
+pub use crate::api::opening::NewGroup;
+pub use crate::api::session::Session;
+pub use crate::offline::backup_files::{BackupInfo, check_backup};
+#[doc(hidden)]
+pub use crate::offline::backup_files::{backup_stored_snapshot, has_snapshot};
+#[doc(hidden)]
+pub use crate::offline::failed_commands as repair;
+pub use crate::offline::from_backup::{Restored, restore_backup};
+#[doc(hidden)]
+pub use crate::offline::from_backup::{
+    check_restored_members, restore_backup_on, restore_backups, restore_backups_on,
+};
+pub use crate::offline::lost_quorum::{
     Recovered, RecoveryAction, RecoveryStep, inspect_survivor, plan_recovery, recover_lost_quorum,
     recover_survivor,
 };
 #[doc(hidden)]
-pub use crate::recover::{
+pub use crate::offline::lost_quorum::{
     RecoveryPlan, Rejoining, inspect_survivor_on, open_survivor, plan_recovery_on,
     recover_lost_quorum_on, recover_survivor_on, reporting_hosts,
 };
-pub use crate::restore::{Restored, restore_backup};
+pub use crate::runtime::calls::Callback;
+pub use crate::runtime::pending::Pending;
+pub use crate::types::error::{Answer, Error, ErrorDetail, ErrorKind};
+pub use crate::types::event::Event;
+pub use crate::types::histogram::Histogram;
+pub use crate::types::metrics::Metrics;
+pub use crate::types::options::{FirstStart, OnEvent, Options};
+pub use crate::types::state_machine::{ApplyError, At, Frozen, StateMachine};
+pub use crate::types::status::{Health, MemberStatus, Status};
+pub use crate::types::tls::Tls;
+pub use crate::types::verification::Verification;
 #[doc(hidden)]
-pub use crate::restore::{
-    check_restored_members, restore_backup_on, restore_backups, restore_backups_on,
-};
-pub use crate::runtime::Tls;
-pub use crate::session::Session;
-pub use crate::state_machine::{ApplyError, At, Frozen, StateMachine};
-pub use crate::status::{Health, MemberStatus, Status};
-pub use crate::verification::Verification;
+pub use crate::types::{control, paths};
 
 /// Compiles the program in the README as a doctest.
 #[cfg(doctest)]

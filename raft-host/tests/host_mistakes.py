@@ -99,7 +99,7 @@ MISTAKES = [
     ("a node keeps its durable, unapplied entries in memory", "backlogs::a_follower_with_many_slow",
      "group/running/ready.rs", "self.node.release_durable();", ""),
     ("a hung group's permission to exceed the memory budget never expires, blocking others",
-     "space::other_groups_progress_while_hung", "pages.rs", "now >= until",
+     "space::other_groups_progress_while_hung", "queues/pages.rs", "now >= until",
      "now >= until.max(Duration::MAX)"),
     ("a full disk causes a busy loop of sync retries", "space::a_command_larger_than",
      "host/turn.rs", "self.deadlines.retry_sync = self.context.now() + self.context.tick();", ""),

@@ -11,13 +11,13 @@ use super::disk::Disk;
 use super::formats::frame::Frame;
 use super::ids::{Endpoint, GroupId, HostId, mix};
 use super::outbox::Outbox;
-use super::pages::Pages;
 use super::peers::{Clocks, Peers};
+use super::queues::pages::Pages;
+use super::queues::permits::Permits;
 use super::snapshots::outgoing::Outgoing;
-use super::turns::Turns;
-use crate::options::Options;
-use crate::replay::ReplayFile;
-use crate::status::Status;
+use crate::engine::replay_file::ReplayFile;
+use crate::types::options::Options;
+use crate::types::status::Status;
 
 /// The number of ticks in one election timeout.
 pub(crate) const TICKS_PER_ELECTION: u32 = 10;
@@ -45,10 +45,10 @@ pub(crate) struct Context {
     pub(crate) disk: Disk,
     pub(crate) peers: Peers,
     pub(crate) snapshots: Outgoing,
-    /// Only a limited number of groups may save a snapshot at the same time, so groups take turns.
+    /// Only a limited number of groups may save a snapshot at the same time; the others wait.
     /// The next field does the same for restoring a snapshot.
-    pub(crate) saves: Turns,
-    pub(crate) restores: Turns,
+    pub(crate) saves: Permits,
+    pub(crate) restores: Permits,
     /// Accounts for the memory of the committed entries that the groups have loaded to apply.
     pub(crate) pages: Pages,
     /// The groups that this host leads.

@@ -12,7 +12,7 @@ use super::formats::records::{GroupRecords, HOST_GROUP, HostRecords, Incarnation
 use super::formats::recovery::Unfinished;
 use super::ids::{FolderId, GroupId, GroupIdentity, HostId};
 use super::space::Space;
-use crate::options::Options;
+use crate::types::options::Options;
 
 #[derive(Debug)]
 pub(crate) struct Disk {

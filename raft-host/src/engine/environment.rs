@@ -10,10 +10,10 @@ use super::backups::source::BackupSlot;
 use super::formats::command::CommandKind;
 use super::jobs::{Done, Job};
 use super::machine::read::Reader;
-use crate::calls::Answer;
-use crate::event::Event;
-use crate::metrics::Metrics;
-use crate::state_machine::StateMachine;
+use crate::types::error::Answer;
+use crate::types::event::Event;
+use crate::types::metrics::Metrics;
+use crate::types::state_machine::StateMachine;
 
 /// The services that the engine needs besides the disk: network, clocks, callers, and a worker for
 /// slow jobs.

@@ -7,7 +7,7 @@ use std::{fmt, io};
 use raftcore::{Index, StorageError};
 
 use super::ids::{GroupId, HostId};
-use crate::error::Error;
+use crate::types::error::Error;
 
 /// Why a group or one of its background jobs has stopped. The `Display` message names the cause
 /// and, where there is one, the remedy.

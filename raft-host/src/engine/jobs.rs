@@ -10,7 +10,7 @@ use raftcore_log::{GroupStorage, SnapshotReader, SnapshotWriter};
 use super::failure::{Failure, guarded};
 use super::ids::{ConnectionId, GroupId};
 use super::machine::{Machine, Output, Save, Saved, Task, Versions};
-use crate::state_machine::Frozen;
+use crate::types::state_machine::Frozen;
 
 /// The chunk size of a snapshot transfer.
 const CHUNK_BYTES: usize = 1 << 20;

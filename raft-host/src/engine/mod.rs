@@ -14,25 +14,24 @@
 
 // Each module below imports only the modules that are declared before it.
 
-mod failure;
+pub(crate) mod failure;
 mod id_map;
-mod ids;
+pub(crate) mod ids;
 
-mod formats;
+pub(crate) mod formats;
 
 pub(crate) mod buffers;
 mod health;
-mod pages;
+mod queues;
+pub(crate) mod replay_file;
 mod shared_status;
 mod space;
-mod state;
-mod turns;
+pub(crate) mod state;
 
-mod disk;
+pub(crate) mod disk;
 
 mod backups;
 mod machine;
-mod replay;
 
 mod jobs;
 
@@ -51,7 +50,6 @@ mod group;
 
 mod host;
 
-pub(crate) use self::backups::restore::Target;
 #[doc(hidden)]
 pub use self::backups::source::BackupSlot;
 pub(crate) use self::backups::source::Source;
@@ -74,5 +72,4 @@ pub(crate) use self::host::check_host_id;
 pub(crate) use self::ids::{Endpoint, FolderId, GroupId, GroupIdentity, HostId, MemberId};
 pub use self::jobs::{Done, Job};
 pub use self::machine::read::Reader;
-pub(crate) use self::replay::Replay;
 pub(crate) use self::shared_status::SharedStatus;

@@ -10,11 +10,10 @@ use super::id_map::IdMap;
 use super::ids::{CallId, Caller, GroupId};
 use super::jobs::{Done, Job, Work};
 use super::shared_status::{Contacts, SharedStatus};
-use crate::calls::Answer;
-use crate::error::ErrorKind;
-use crate::event::Event;
-use crate::metrics::Metrics;
-use crate::status::{MemberStatus, Status};
+use crate::types::error::{Answer, ErrorKind};
+use crate::types::event::Event;
+use crate::types::metrics::Metrics;
+use crate::types::status::{MemberStatus, Status};
 
 /// A warning about a persistent fault is repeated after this time.
 const REPEAT_WARNING_AFTER: Duration = Duration::from_secs(60);

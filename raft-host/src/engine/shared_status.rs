@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use super::id_map::IdMap;
-use crate::calls::lock;
-use crate::metrics::Metrics;
-use crate::status::Status;
+use crate::types::lock;
+use crate::types::metrics::Metrics;
+use crate::types::status::Status;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SharedStatus(Arc<Mutex<Contents>>);

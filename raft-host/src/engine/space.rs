@@ -8,7 +8,7 @@ use std::time::Duration;
 use raftcore::Entries;
 use raftcore_log::{Folder, Usage};
 
-use crate::options::Options;
+use crate::types::options::Options;
 
 /// Each disk sync uses at least this many bytes of the log file.
 const SECTOR_BYTES: u64 = 512;

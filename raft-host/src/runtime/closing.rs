@@ -8,11 +8,12 @@ use std::time::{Duration, Instant};
 use raftcore_log::this_process;
 
 use super::{Link, Runtime};
-use crate::calls::{enter_host_thread, is_host_thread, lock};
 use crate::engine::Ask;
-use crate::error::Error;
-use crate::pending::Pending;
-use crate::stack::thread_for_program;
+use crate::runtime::calls::{enter_host_thread, is_host_thread};
+use crate::runtime::pending::Pending;
+use crate::runtime::stack::thread_for_program;
+use crate::types::error::Error;
+use crate::types::lock;
 
 /// A callback or the disk counts as hung after this time.
 const HANG_TIMEOUT: Duration = Duration::from_secs(5);

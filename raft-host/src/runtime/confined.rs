@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::Link;
 use super::single::SingleThread;
-use crate::state_machine::{ApplyError, At, Frozen, StateMachine};
+use crate::types::state_machine::{ApplyError, At, Frozen, StateMachine};
 
 struct Confined<T: Send + 'static> {
     /// The wrapped value; `None` once it is taken.

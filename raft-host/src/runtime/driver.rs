@@ -12,7 +12,7 @@ use super::environment::System;
 use super::group_commit::GroupCommit;
 use super::task::Task;
 use crate::engine::{Done, Engine};
-use crate::error::Error;
+use crate::types::error::Error;
 
 pub(super) struct Driver {
     engine: Engine,

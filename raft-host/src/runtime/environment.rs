@@ -11,10 +11,10 @@ use super::names::Dial;
 use super::sockets::Sockets;
 use super::task::Task;
 use super::{Input, Link, workers};
-use crate::calls::Answer;
 use crate::engine::{Done, Engine, Environment, Job, Operation, Request};
-use crate::event::Event;
-use crate::metrics::Metrics;
+use crate::types::error::Answer;
+use crate::types::event::Event;
+use crate::types::metrics::Metrics;
 
 pub(super) struct System {
     sockets: Sockets,

@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use super::Link;
 use super::closing::ThreadKind;
-use crate::calls::lock;
-use crate::event::{Event, Subject};
-use crate::options::OnEvent;
+use crate::types::event::{Event, Subject};
+use crate::types::lock;
+use crate::types::options::OnEvent;
 
 /// The maximum number of queued snapshot and warning events; at this limit the oldest is dropped.
 /// Other events need no limit: each replaces any queued event about the same subject, such as one

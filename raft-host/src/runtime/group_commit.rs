@@ -9,7 +9,7 @@
 
 use std::time::Duration;
 
-use crate::calls::Calls;
+use crate::runtime::calls::Calls;
 
 /// Callers whose writes have just completed are likely to submit new ones. Group commit delays the
 /// next sync for those new writes only if at least this many writes have completed.
@@ -57,8 +57,8 @@ impl GroupCommit {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::calls::Call;
     use crate::engine::{Ask, CommandKind, Request};
+    use crate::runtime::calls::Call;
 
     fn write(calls: &Calls, count: usize) {
         let (deadline, what) = (Duration::MAX, || Ask::Propose(CommandKind::Plain, Vec::new()));

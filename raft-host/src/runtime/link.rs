@@ -13,18 +13,19 @@ use super::closing::Threads;
 use super::events::Events;
 use super::names::Resolved;
 use super::pool::Pool;
+use super::port::Port;
 use super::single::Single;
 use super::task::Task;
 use super::tls::Expiry;
-use crate::calls::{Call, Callback, Calls, FORKED, lock};
 use crate::engine::{Ask, Done, Operation, OperationKind, Request, SharedStatus};
-use crate::error::Error;
-use crate::event::Event;
-use crate::histogram::Histogram;
-use crate::metrics::Metrics;
-use crate::options::Options;
-use crate::status::Status;
-use crate::testing::Port;
+use crate::runtime::calls::{Call, Callback, Calls, FORKED};
+use crate::types::error::Error;
+use crate::types::event::Event;
+use crate::types::histogram::Histogram;
+use crate::types::lock;
+use crate::types::metrics::Metrics;
+use crate::types::options::Options;
+use crate::types::status::Status;
 
 pub(crate) struct Link {
     pub(crate) host: u64,
@@ -126,7 +127,7 @@ impl Link {
     }
 
     pub(crate) fn now(&self) -> Duration {
-        self.port.as_ref().map_or_else(|| self.started.elapsed(), Port::now)
+        self.port.as_ref().map_or_else(|| self.started.elapsed(), |port| *lock(&port.clock))
     }
 
     /// Queues a request for the engine. The callback gets the result, or an error after `timeout`.
@@ -159,7 +160,7 @@ impl Link {
             return;
         }
         if let Some(port) = &self.port {
-            return port.call(timeout, callback, Box::new(make));
+            return (port.call)(timeout, callback, Box::new(make));
         }
         let deadline = self.now().saturating_add(timeout);
         if self.calls.start(group, deadline, callback, |call| make(call, deadline)) {

@@ -7,7 +7,7 @@ use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
 use raftcore_log::CloseOnFork;
 
-use crate::error::Error;
+use crate::types::error::Error;
 
 pub(super) struct Listener {
     socket: CloseOnFork<TcpListener>,

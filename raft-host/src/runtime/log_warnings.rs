@@ -6,8 +6,8 @@ use raftcore_log::LogLine;
 
 use super::Link;
 use super::warnings::Warnings;
-use crate::calls::lock;
-use crate::event::Event;
+use crate::types::event::Event;
+use crate::types::lock;
 
 /// Buffers the messages of `raftcore_log` until the host has started. Messages can arrive earlier
 /// because the data folder is opened before the host starts.

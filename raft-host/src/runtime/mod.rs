@@ -1,11 +1,12 @@
 //! Threads, sockets and TLS around the engine. All logic for Raft groups is in the engine.
 
 mod admission;
+pub(crate) mod calls;
 mod closing;
 mod confined;
 mod connection;
 #[cfg(unix)]
-mod control;
+pub(crate) mod control;
 mod driver;
 mod environment;
 mod events;
@@ -14,10 +15,13 @@ mod link;
 mod listener;
 mod log_warnings;
 mod names;
+pub(crate) mod pending;
 mod pool;
+pub(crate) mod port;
 mod setup;
 mod single;
 mod sockets;
+pub(crate) mod stack;
 mod stall;
 mod stream;
 mod task;
@@ -32,7 +36,9 @@ use mio::{Poll, Waker};
 use raftcore_log::Folder;
 
 use crate::engine::Engine;
-use crate::error::Error;
+use crate::types::error::Error;
+#[cfg(unix)]
+use crate::types::lock;
 use driver::Driver;
 use environment::System;
 use link::Input;
@@ -40,10 +46,8 @@ pub(crate) use link::Link;
 use listener::Listener;
 pub(crate) use log_warnings::LogWarnings;
 use names::Names;
-pub(crate) use setup::Setup;
-pub(crate) use single::ForBinding;
+pub(crate) use setup::{Setup, check_members};
 use sockets::Sockets;
-pub use tls::Tls;
 pub(crate) use workers::random;
 
 /// Owns the threads of a host. Dropping this value stops them.
@@ -91,9 +95,6 @@ impl Runtime {
         link.pool.start(Driver::new(engine, system), link).map_err(text)?;
         workers::start_watch(link, options.election_timeout, single).map_err(text)?;
         events::start(link, options.on_event).map_err(text)?;
-        if options.control {
-            runtime.start_control(path);
-        }
         Ok(runtime)
     }
 }
@@ -102,9 +103,9 @@ impl Runtime {
 impl Runtime {
     /// Starts the control channel for the CLI. If that fails, the host reports a warning and keeps
     /// running.
-    fn start_control(&self, folder: &Path) {
-        match control::Control::start(folder, &self.link) {
-            Ok(control) => *crate::calls::lock(&self.control) = Some(control),
+    pub(crate) fn start_control(&self, folder: &Path, handler: control::Handler) {
+        match control::Control::start(folder, handler, &self.link) {
+            Ok(control) => *lock(&self.control) = Some(control),
             Err(error) => {
                 let reason = format!(
                     "the tool `raftcore` cannot reach this host: {error}: remove the cause and \
@@ -116,14 +117,12 @@ impl Runtime {
     }
 
     fn stop_control(&self) {
-        crate::calls::lock(&self.control).take().into_iter().for_each(control::Control::stop);
+        lock(&self.control).take().into_iter().for_each(control::Control::stop);
     }
 }
 
 /// Windows has no control channel.
 #[cfg(not(unix))]
 impl Runtime {
-    const fn start_control(&self, _: &Path) {}
-
     const fn stop_control(&self) {}
 }

@@ -18,10 +18,10 @@ use super::Link;
 use super::closing::ThreadKind;
 use super::driver::Driver;
 use super::task::{Lane, Purpose, Task};
-use crate::calls::lock;
 use crate::engine::Done;
 use crate::engine::buffers::KEPT_ITEMS;
-use crate::event::Event;
+use crate::types::event::Event;
+use crate::types::lock;
 
 /// The maximum number of threads in the pool. One of them runs the engine's event loop.
 const MAX_THREADS: usize = 64;

@@ -5,12 +5,14 @@
 //! A defect is an error if the data folder is new. If a host has used the folder before, a defect
 //! is only a warning, because earlier releases accepted defects.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use super::tls::Identity;
-use crate::address::{Address, check_network, parse_peer};
-use crate::error::Error;
-use crate::options::Options;
+use crate::engine::check_host_id;
+use crate::types::address::{Address, check_network, parse_peer};
+use crate::types::error::Error;
+use crate::types::options::Options;
 
 /// Validated options, and the results of resolving and loading them.
 pub(crate) struct Setup {
@@ -41,6 +43,30 @@ impl Setup {
         defects.extend(loopback_warning);
         Ok(Self { options, listen, identity, warnings: defects })
     }
+}
+
+/// Checks the ids and addresses of a group's initial members. The error names the cause.
+pub(crate) fn check_members(
+    members: &BTreeMap<u64, String>,
+    own: u64,
+    is_network_allowed: bool,
+) -> Result<(), String> {
+    if members.is_empty() {
+        return Err("name at least one host".to_owned());
+    }
+    let mut seen: Vec<(u64, Address<'_>)> = Vec::new();
+    for (&host, text) in members {
+        check_host_id(host).map_err(|error| error.reason)?;
+        let parsed =
+            if host == own { Address::parse(text) } else { parse_peer(text, is_network_allowed) };
+        let about = |cause| format!("the address {text:?} of host {host}: {cause}");
+        let address = parsed.map_err(about)?;
+        if let Some((other, _)) = seen.iter().find(|(_, other)| other.is_same(&address)) {
+            return Err(about(format!("host {other} has the same address")));
+        }
+        seen.push((host, address));
+    }
+    Ok(())
 }
 
 fn in_members(host: u64, text: &str, cause: &str) -> String {

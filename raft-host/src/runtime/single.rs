@@ -15,25 +15,10 @@ use super::Link;
 use super::closing::ThreadKind;
 use super::pool::{LONG, REPORT_PAUSE};
 use super::task::{Lane, Purpose, Task};
-use crate::calls::{Callback, lock};
-use crate::event::Event;
-
-/// Settings for language bindings. They affect the dedicated thread that runs application code when
-/// the option `single_thread` is set.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct ForBinding {
-    /// Whether all callbacks belong to the language binding, and none to the application. The
-    /// option `single_thread` promises one thread for application code, so callbacks normally run
-    /// on that thread. There they can be stuck behind a slow state machine, even when they report a
-    /// timeout. The binding's own callbacks need no such promise, so they run in the thread pool.
-    pub(crate) has_own_callbacks: bool,
-    /// A wrapper around the main loop of the thread that the option `single_thread` starts. The
-    /// wrapper receives the loop as a closure, and must call it. The closure returns when the
-    /// thread should exit.
-    pub(crate) around: Option<Around>,
-}
-
-type Around = fn(&mut dyn FnMut());
+use crate::runtime::calls::Callback;
+use crate::types::event::Event;
+use crate::types::lock;
+use crate::types::options::ForBinding;
 
 /// The work queue of the `single_thread` thread. That thread exits when the last reference to the
 /// queue is dropped. The watchdog thread holds a reference until the engine has exited.

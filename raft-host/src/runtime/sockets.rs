@@ -19,10 +19,10 @@ use super::stream::{Broken, Stream};
 use super::tls::{self, Identity};
 use super::warnings::Warnings;
 use super::{Input, Link};
-use crate::address::{Address, check_network};
-use crate::calls::lock;
 use crate::engine::Engine;
-use crate::event::Event;
+use crate::types::address::{Address, check_network};
+use crate::types::event::Event;
+use crate::types::lock;
 
 pub(super) const WAKER: Token = Token(usize::MAX);
 const LISTENER: Token = Token(usize::MAX - 1);

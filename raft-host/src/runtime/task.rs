@@ -5,8 +5,9 @@ use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use super::Link;
-use crate::calls::{Reply, lock};
 use crate::engine::{Done, Job};
+use crate::runtime::calls::Reply;
+use crate::types::lock;
 
 /// The maximum number of callbacks in one task.
 const MAX_REPLIES: usize = 256;

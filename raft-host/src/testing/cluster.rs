@@ -7,18 +7,20 @@ use std::time::Duration;
 
 use raftcore_log::PowerLoss;
 
-use super::driver::{ENDED, MakeCall, Port, Reply};
+use super::driver::{ENDED, Reply};
 use super::harness::{Conditions, Harness};
 use super::network::address_text;
 use super::referee::Referee;
 use super::simulation::GROUP;
 use super::world::{MILLIS, World};
-use crate::calls::{Answer, Call, lock};
 use crate::engine::{Job, Operation, OperationKind, Request};
-use crate::error::{Error, ErrorKind};
-use crate::event::Event;
-use crate::options::{FirstStart, Options};
 use crate::runtime::Link;
+use crate::runtime::calls::Call;
+use crate::runtime::port::{MakeCall, Port};
+use crate::types::error::{Answer, Error, ErrorKind};
+use crate::types::event::Event;
+use crate::types::lock;
+use crate::types::options::{FirstStart, Options};
 
 /// The upper limit for the timeout of a call. A test cannot heal a partition while a call is
 /// running, so a call without a timeout could run forever.
@@ -227,7 +229,7 @@ impl Harness for Cluster {
 
     fn before_turn(&mut self, host: usize) {
         if let Some(port) = self.members[host].as_ref().and_then(|it| it.link.port.as_ref()) {
-            port.set_now(self.world.clock(host));
+            *lock(&port.clock) = self.world.clock(host);
         }
     }
 

@@ -1,29 +1,25 @@
 //! The thread that runs a simulation. It runs each task to completion before starting the next, so
 //! the outcome depends on the order of the test's calls and not on thread timing.
 
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
 use super::cluster::Cluster;
-use crate::calls::{
-    Answer, Call, Callback, check_may_wait, enter_host_thread, is_host_thread, lock,
-};
 use crate::engine::guarded;
-use crate::error::Error;
-use crate::pending::Pending;
-use crate::stack::thread_for_program;
+use crate::runtime::calls::{Callback, check_may_wait, enter_host_thread, is_host_thread};
+use crate::runtime::pending::Pending;
+use crate::runtime::port::{MakeCall, Port};
+use crate::runtime::stack::thread_for_program;
+use crate::types::error::{Answer, Error};
+use crate::types::lock;
 
 pub(super) const ENDED: &str = "the simulation has ended";
 
 /// If the test sends no request for this much real time, it is probably blocked in `wait_for_newer`
 /// or `watch_leadership`. The simulation then fails those calls.
 const MAX_IDLE: Duration = Duration::from_secs(30);
-
-/// A function that builds a `Call`, given the call's number and deadline.
-pub(super) type MakeCall = Box<dyn FnOnce(u64, Duration) -> Call + Send>;
 
 enum Task {
     /// A call on a member. The pair holds the member's id and its `Port::life`, a number that
@@ -52,32 +48,6 @@ impl Drop for Reply {
         if self.0.is_some() {
             self.send(Err(Error::stopped(ENDED)));
         }
-    }
-}
-
-/// Forwards the calls from a member's group handles to the simulation's thread. Each start of the
-/// member gets a new `Port`.
-pub(crate) struct Port {
-    member: u64,
-    pub(super) life: u64,
-    tasks: Sender<Task>,
-    /// The member's virtual clock as of the latest iteration of its event loop, in microseconds
-    /// since the member started.
-    clock: AtomicU64,
-}
-
-impl Port {
-    pub(crate) fn now(&self) -> Duration {
-        Duration::from_micros(self.clock.load(Ordering::Relaxed))
-    }
-
-    pub(super) fn set_now(&self, now: Duration) {
-        self.clock.store(now.as_micros() as u64, Ordering::Relaxed);
-    }
-
-    pub(crate) fn call(&self, timeout: Duration, callback: Callback, make: MakeCall) {
-        let task = Task::Call((self.member, self.life), timeout, Reply(Some(callback)), make);
-        let _ = self.tasks.send(task);
     }
 }
 
@@ -110,7 +80,12 @@ impl Driver {
     /// Creates the `Port` through which a member receives calls after its next start.
     pub(super) fn port(&mut self, member: u64) -> Port {
         self.starts += 1;
-        Port { member, life: self.starts, tasks: self.tasks.clone(), clock: AtomicU64::new(0) }
+        let life = self.starts;
+        let tasks = self.tasks.clone();
+        let call = Box::new(move |timeout, callback, make| {
+            let _ = tasks.send(Task::Call((member, life), timeout, Reply(Some(callback)), make));
+        });
+        Port { life, call, clock: Mutex::default() }
     }
 
     /// Runs a function on the simulation's thread, and waits for its result.

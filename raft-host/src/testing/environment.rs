@@ -8,9 +8,9 @@ use bytes::BytesMut;
 use super::harness::{Harness, run_job};
 use super::network::{End, parse_address};
 use super::world::{Event, FIRST_DATE, SimHost};
-use crate::calls::Answer;
 use crate::engine::{Done, Environment, Job, Operation, Request};
-use crate::metrics::Metrics;
+use crate::types::error::Answer;
+use crate::types::metrics::Metrics;
 
 /// Runs one iteration of the event loop of a running host's engine, and schedules the next
 /// iteration.

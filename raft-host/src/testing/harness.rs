@@ -5,9 +5,9 @@
 use super::environment::run_turn;
 use super::network::End;
 use super::world::{Event, MILLIS, World};
-use crate::calls::Answer;
 use crate::engine::{Done, Engine, Job};
-use crate::metrics::Metrics;
+use crate::types::error::Answer;
+use crate::types::metrics::Metrics;
 
 /// After this time the network retries delivering bytes across a partition.
 const RETRANSMISSION: u64 = 100 * MILLIS;

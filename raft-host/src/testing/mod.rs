@@ -61,7 +61,6 @@ mod driver;
 mod faults;
 mod simulation;
 
-pub(crate) use self::driver::Port;
 pub use self::observed::Subject;
 pub use self::referee::Failure;
 pub use self::simulation::{Setup, Simulation, Start};

@@ -7,9 +7,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use super::referee::{Observation, Referee, Value};
-use crate::calls::lock;
 use crate::engine::guarded;
-use crate::state_machine::{ApplyError, At, Frozen, StateMachine};
+use crate::types::lock;
+use crate::types::state_machine::{ApplyError, At, Frozen, StateMachine};
 
 /// A state machine under test, with extra methods to compare its state and to format values for a
 /// failure report. The typed API and the language bindings implement this trait.

@@ -8,12 +8,12 @@ use super::cluster::Cluster;
 use super::driver::Driver;
 use super::observed::{Observed, Subject};
 use super::referee::{Failure, Referee};
-use crate::calls::lock;
+use crate::api::group::Group;
 use crate::engine::OperationKind;
-use crate::error::Error;
-use crate::group::Group;
-use crate::pending::Pending;
-use crate::state_machine::StateMachine;
+use crate::runtime::pending::Pending;
+use crate::types::error::Error;
+use crate::types::lock;
+use crate::types::state_machine::StateMachine;
 
 /// The id of the simulated group.
 pub(super) const GROUP: u64 = 1;

@@ -10,8 +10,8 @@ use raftcore_log::{Folder, PowerLoss, SimDisk};
 use super::network::{End, Network, address_text};
 use super::random::Random;
 use crate::engine::{Done, Engine, Job, Operation, Request};
-use crate::error::Error;
-use crate::options::Options;
+use crate::types::error::Error;
+use crate::types::options::Options;
 
 pub const MILLIS: u64 = 1000;
 pub const SECONDS: u64 = 1000 * MILLIS;

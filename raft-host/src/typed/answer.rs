@@ -7,7 +7,7 @@ use std::task::{Context, Poll};
 
 use super::codec::decode_answer;
 use super::machine::StateMachine;
-use crate::error::ErrorKind;
+use crate::types::error::ErrorKind;
 
 /// The result of a typed command: the state machine's output, or an error.
 pub type Answer<S> = Result<<S as StateMachine>::Output, Error<<S as StateMachine>::Rejection>>;

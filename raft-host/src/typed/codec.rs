@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde::de::{Deserialize, DeserializeOwned, IgnoredAny};
 
 use super::nulls;
-use crate::error::Error;
+use crate::types::error::Error;
 
 /// The maximum nesting depth of a command. Decoding is recursive, so without a limit a command
 /// could fit the caller's stack but overflow the stack of a host thread. That would crash every

@@ -9,9 +9,9 @@ use super::answer::{Answer, Proposal, Reading, decode, decoding};
 use super::codec::encode_command;
 use super::machine::StateMachine;
 use super::session::Session;
-use crate::calls::lock;
-use crate::error::Error;
-use crate::pending::Pending;
+use crate::runtime::pending::Pending;
+use crate::types::error::Error;
+use crate::types::lock;
 
 /// A [group](crate::Group) whose commands and reads use the types of its state machine. It
 /// dereferences to the untyped group, which provides the methods that need no types, such as

@@ -9,8 +9,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::codec;
-use crate::calls::lock;
-use crate::state_machine::{At, Frozen};
+use crate::types::lock;
+use crate::types::state_machine::{At, Frozen};
 
 /// A [state machine](crate::StateMachine) that uses the application's own types instead of bytes.
 /// The rules of the byte-level trait apply: `apply` must be deterministic, and the host calls one

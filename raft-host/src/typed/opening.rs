@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex, Weak};
 
 use super::group::Group;
 use super::machine::{Adapter, StateMachine};
-use crate::error::Error;
-use crate::host::Host;
+use crate::api::host::Host;
+use crate::types::error::Error;
 
 /// Describes a group with a typed state machine. Pass it to [`Host::typed_groups`] to open it.
 pub struct NewGroup<S> {

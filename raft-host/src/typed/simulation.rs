@@ -7,9 +7,9 @@ use std::sync::{Arc, Mutex};
 use super::codec;
 use super::group::Group;
 use super::machine::{Adapter, StateMachine};
-use crate::calls::lock;
-use crate::error::Error;
 use crate::testing::{Setup, Simulation, Subject};
+use crate::types::error::Error;
+use crate::types::lock;
 
 impl<S> Simulation<Group<S>>
 where

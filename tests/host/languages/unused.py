@@ -64,7 +64,8 @@ def in_rust() -> Iterator[tuple[str, str | None, str]]:
     """Yields `(full_name, call, script_name)` for each item of the Rust API. For a struct field,
     `call` is the API call that uses the struct; for a method it is None. `script_name` is the
     item's name in test scripts."""
-    files = [*(ROOT / "raft-host/src").glob("*.rs"), ROOT / "raft-host/src/recover/mod.rs"]
+    folders = [ROOT / "raft-host/src" / name for name in ("api", "offline", "types")]
+    files = [path for folder in folders for path in folder.rglob("*.rs")]
     source = "".join(path.read_text() for path in files)
 
     def names(head: str, owner: str, pattern: str) -> Iterator[tuple[str, str]]:

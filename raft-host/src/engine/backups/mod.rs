@@ -1,8 +1,6 @@
-//! Backups: exports a stored snapshot from one data folder, and imports it into another folder as a
-//! new group. The engine's thread only opens the snapshot. All other work runs on other threads, or
-//! without a running host.
+//! Backups: exports a stored snapshot, and reads a backup. The engine's thread only opens the
+//! snapshot. All other work runs on other threads, or without a running host.
 
-pub(crate) mod restore;
 pub(crate) mod source;
 
 use std::io::{self, Read};
@@ -13,7 +11,7 @@ use raftcore_log::Folder;
 use super::formats::backup::{Defect, Header, Reader};
 use super::formats::records::{GroupRecords, HOST_GROUP};
 use super::state::{State, prefix};
-use crate::error::{Error, ErrorKind};
+use crate::types::error::{Error, ErrorKind};
 
 /// A restore from a backup or a lost-quorum recovery raises the term by at least this much.
 const TERM_STEP: u64 = 1 << 20;

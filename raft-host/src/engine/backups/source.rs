@@ -7,11 +7,11 @@ use raftcore::Storage;
 use raftcore_log::{GroupStorage, SnapshotReader};
 
 use super::read_state;
-use crate::calls::lock;
 use crate::engine::failure::Failure;
 use crate::engine::formats::backup::{self, CopyError, Header};
 use crate::engine::ids::GroupId;
-use crate::error::{Error, ErrorKind};
+use crate::types::error::{Error, ErrorKind};
+use crate::types::lock;
 
 /// A snapshot that is open for reading. It stays readable even if a newer snapshot replaces it or
 /// the data folder is closed.

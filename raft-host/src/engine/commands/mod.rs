@@ -15,8 +15,7 @@ use super::formats::command::Origin;
 use super::ids::{CallId, Caller, HostId, MemberId};
 use super::outbox::Outbox;
 use super::peers::Peers;
-use crate::calls::Answer;
-use crate::error::{Error, ErrorKind};
+use crate::types::error::{Answer, Error, ErrorKind};
 use proposals::Proposals;
 use reads::Reads;
 

@@ -13,12 +13,11 @@ use bytes::Bytes;
 
 use super::CALL_BYTES;
 use super::window::Window;
-use crate::calls::Answer;
-use crate::codec::Put;
 use crate::engine::formats::command::{self, Kind, Origin, Part, PartWriter};
 use crate::engine::ids::{Caller, Endpoint};
 use crate::engine::outbox::Outbox;
-use crate::error::{Error, ErrorKind};
+use crate::types::codec::Put;
+use crate::types::error::{Answer, Error, ErrorKind};
 
 /// No more commands are added to an entry once it has this size.
 const MAX_BATCH_BYTES: usize = 1 << 20;

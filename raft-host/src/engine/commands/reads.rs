@@ -16,7 +16,7 @@ use crate::engine::formats::command::Origin;
 use crate::engine::ids::Caller;
 use crate::engine::machine::read::{Query, ReadBatch, Reader};
 use crate::engine::outbox::Outbox;
-use crate::error::{Error, ErrorKind};
+use crate::types::error::{Error, ErrorKind};
 
 /// The number of bytes that a read counts against the memory limit for pending commands and reads.
 /// Watches (calls that wait for a newer applied index) have a separate limit.

@@ -9,8 +9,8 @@ use std::{error, fmt};
 
 use raftcore::{Index, Position, Term};
 
-use crate::codec::{Put, Take};
 use crate::engine::ids::GroupId;
+use crate::types::codec::{Put, Take};
 
 const MAGIC: &[u8; 16] = b"raftcore backup\n";
 const TRAILER: &[u8; 16] = b"raftcore ends\n\0\0";

@@ -7,8 +7,8 @@
 //! commands.
 
 use super::{put_text, take_text};
-use crate::codec::{Put, Take};
 use crate::engine::ids::{FolderId, HostId, MemberId};
+use crate::types::codec::{Put, Take};
 
 /// The first byte of an entry with commands.
 const ENTRY_KIND: u8 = 1;

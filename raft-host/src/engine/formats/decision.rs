@@ -5,8 +5,8 @@
 //! identically. Decision entries need format version 2.
 
 use super::Version;
-use crate::codec::{Put, Take};
 use crate::engine::ids::{Endpoint, FolderId, HostId, MemberId};
+use crate::types::codec::{Put, Take};
 
 /// The first byte of a log entry that holds a leader's `Decision`. Entries that hold commands begin
 /// with the byte 1.

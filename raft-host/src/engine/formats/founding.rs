@@ -3,8 +3,8 @@
 
 use super::records::Founders;
 use super::{put_text, take_text};
-use crate::codec::{Put, Take};
 use crate::engine::ids::{GroupIdentity, MemberId};
+use crate::types::codec::{Put, Take};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Answer {

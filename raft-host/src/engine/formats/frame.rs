@@ -17,8 +17,8 @@ use super::hello::Hello;
 use super::records::Incarnation;
 use super::report::{History, Report};
 use super::{put_text, take_text};
-use crate::codec::{Put, Take};
 use crate::engine::ids::{GroupId, GroupTag, MemberId};
+use crate::types::codec::{Put, Take};
 
 /// The size of the frame header: the length, the bitwise complement of the length, and the
 /// checksum.

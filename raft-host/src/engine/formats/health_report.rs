@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use raftcore::Index;
 
-use crate::codec::{Put, Take};
+use crate::types::codec::{Put, Take};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct HealthReport {

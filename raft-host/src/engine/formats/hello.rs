@@ -2,8 +2,8 @@
 
 use super::records::Incarnation;
 use super::{Version, put_text, take_text};
-use crate::codec::{Put, Take};
 use crate::engine::ids::{GroupTag, HostId};
+use crate::types::codec::{Put, Take};
 
 const MAGIC: u64 = u64::from_le_bytes(*b"raftcore");
 /// The maximum number of groups that a `Hello` frame lists. The limit keeps the frame below the

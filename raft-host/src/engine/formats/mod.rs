@@ -13,7 +13,7 @@ pub(crate) mod repairs;
 pub(crate) mod report;
 
 use super::ids::{FolderId, GroupId, GroupIdentity, GroupTag};
-use crate::codec::{Put, Take};
+use crate::types::codec::{Put, Take};
 
 /// A version of the wire protocol and of the replicated formats.
 ///

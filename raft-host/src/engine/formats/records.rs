@@ -8,8 +8,8 @@ use raftcore::{ConfState, Ready};
 use raftcore_log::{Error, Folder, GroupStorage};
 
 use super::{put_folder, take_folder};
-use crate::codec::{Put, Take};
 use crate::engine::ids::{Endpoint, FolderId, GroupId, GroupIdentity, HostId, MemberId, mix};
+use crate::types::codec::{Put, Take};
 
 /// The reserved group id under which the log stores the host's own records.
 pub(crate) const HOST_GROUP: GroupId = GroupId(0);

@@ -6,7 +6,7 @@ use raftcore_log::{Error, GroupStorage};
 
 use super::records::{LAST_RECOVERY, RECOVERED, UNFINISHED_RECOVERY};
 use super::{put_text, take_text};
-use crate::codec::{Put, Take};
+use crate::types::codec::{Put, Take};
 
 fn read<T>(
     storage: &GroupStorage,

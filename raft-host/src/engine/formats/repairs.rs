@@ -6,8 +6,8 @@ use raftcore_log::GroupStorage;
 
 use super::command::{self, Command, Part};
 use super::records::{FAILED, SKIPPED};
-use crate::codec::{Put, Take};
-use crate::error::Error;
+use crate::types::codec::{Put, Take};
+use crate::types::error::Error;
 
 /// The maximum number of commands that an operator can skip in one group.
 const MAX_SKIPPED: usize = 4096;

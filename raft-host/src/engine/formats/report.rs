@@ -2,8 +2,8 @@
 //! match, or to skip a failing command.
 
 use super::repairs::{put_skipped, take_skipped};
-use crate::codec::{Put, Take};
 use crate::engine::ids::MemberId;
+use crate::types::codec::{Put, Take};
 
 /// The member id that a host puts in its report when it is not a member. No real member has this
 /// id.

@@ -5,13 +5,12 @@
 use std::time::Duration;
 
 use super::{Group, Phase};
-use crate::calls::Answer;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::records::GroupRecords;
 use crate::engine::ids::Caller;
 use crate::engine::jobs::Work;
-use crate::error::{Error, ErrorKind};
+use crate::types::error::{Answer, Error, ErrorKind};
 
 /// How long a closing leader waits for a successor, in election timeouts.
 const HAND_OVER_ELECTION_TIMEOUTS: u32 = 2;

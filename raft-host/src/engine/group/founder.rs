@@ -15,7 +15,7 @@ use crate::engine::formats::records::StoredObjection;
 use crate::engine::ids::{Endpoint, HostId, Route, mix};
 use crate::engine::membership::founding::{Founding, Objection};
 use crate::engine::peers::Sender;
-use crate::event::Event;
+use crate::types::event::Event;
 
 pub(super) struct Founder {
     founding: Founding,

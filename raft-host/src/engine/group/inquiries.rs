@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use super::stopped::Stopped;
 use super::{Group, Phase, Running};
-use crate::calls::Answer;
 use crate::engine::commands::proposals::{NEEDS_VERSION_TWO, Proposal};
 use crate::engine::context::Context;
 use crate::engine::formats::command::Kind;
@@ -14,8 +13,8 @@ use crate::engine::formats::frame::GroupFrame;
 use crate::engine::formats::repairs::Repairs;
 use crate::engine::formats::report::{Digest, Report};
 use crate::engine::ids::{Caller, Endpoint, GroupTag, Route};
-use crate::error::{Error, ErrorKind};
-use crate::verification::Verification;
+use crate::types::error::{Answer, Error, ErrorKind};
+use crate::types::verification::Verification;
 
 /// The maximum number of pending inquiries per group. An inquiry is a call that queries all
 /// members, in order to upgrade the state machine, verify the members' states or skip a failing

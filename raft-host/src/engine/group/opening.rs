@@ -19,8 +19,8 @@ use crate::engine::formats::records::GroupRecords;
 use crate::engine::ids::{Caller, GroupId};
 use crate::engine::jobs::Work;
 use crate::engine::machine::{Machine, Task, Versions};
-use crate::options::FirstStart;
-use crate::state_machine::StateMachine;
+use crate::types::options::FirstStart;
+use crate::types::state_machine::StateMachine;
 
 pub(super) struct Opening {
     /// The pending calls, including the call that opens the group.

@@ -20,7 +20,7 @@ use crate::engine::machine::Machine;
 use crate::engine::membership::joining::{self, Reference, Reply};
 use crate::engine::peers::Sender;
 use crate::engine::peers::directory::Listing;
-use crate::options::FirstStart;
+use crate::types::options::FirstStart;
 
 /// Before this host accepts or refuses an invitation to join a group, it waits for responses from
 /// the hosts in its `members` option. This is the time limit for that wait, in election timeouts.

@@ -16,7 +16,7 @@ use crate::engine::context::Context;
 use crate::engine::formats::repairs::Repairs;
 use crate::engine::formats::report::History;
 use crate::engine::ids::{GroupId, HostId, MemberId};
-use crate::error::Error;
+use crate::types::error::Error;
 
 #[derive(Default)]
 pub(super) struct Skips {

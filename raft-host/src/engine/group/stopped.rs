@@ -11,7 +11,7 @@ use crate::engine::formats::frame::GroupFrame;
 use crate::engine::formats::report::{History, Report};
 use crate::engine::ids::{Endpoint, GroupTag, MemberId, Route};
 use crate::engine::peers::directory::Listing;
-use crate::error::Error;
+use crate::types::error::Error;
 
 pub(super) struct Stopped {
     pub(super) tag: GroupTag,

@@ -5,7 +5,7 @@ mod lag;
 use std::time::Duration;
 
 use super::formats::health_report::HealthReport;
-use crate::status::Health;
+use crate::types::status::Health;
 pub(crate) use lag::Lag;
 
 /// A disk is slow if fewer than this many syncs fit into an election timeout.

@@ -14,8 +14,8 @@ use crate::engine::formats::records::HOST_GROUP;
 use crate::engine::group::{Group, Purpose, Running};
 use crate::engine::ids::{CallId, Caller, GroupId, HostId};
 use crate::engine::machine::read::{Query, Reader};
-use crate::error::{Error, ErrorKind};
-use crate::state_machine::StateMachine;
+use crate::types::error::{Error, ErrorKind};
+use crate::types::state_machine::StateMachine;
 
 /// The maximum number of pending watches (waits for a newer applied index) in a group. The same
 /// limit applies separately to the group's other calls that wait for a condition.

@@ -9,7 +9,7 @@ use crate::engine::environment::Environment;
 use crate::engine::group::Group;
 use crate::engine::ids::GroupId;
 use crate::engine::snapshots::budget::{self, Pressure};
-use crate::event::Event;
+use crate::types::event::Event;
 
 /// The log keeps old log files for reuse. It deletes these spare files if it has hardly grown for
 /// this many election timeouts.

@@ -76,8 +76,8 @@ impl Engine {
             self.tick(env);
         }
         self.groups.continue_tick(&mut self.context);
-        for turns in [&mut self.context.saves, &mut self.context.restores] {
-            turns.call_next().iter().for_each(|id| _ = self.groups.touch(*id));
+        for permits in [&mut self.context.saves, &mut self.context.restores] {
+            permits.call_next().iter().for_each(|id| _ = self.groups.touch(*id));
         }
         while let Some(id) = self.context.pages.call_next(self.context.now()) {
             self.with_running(id, Running::take_page);

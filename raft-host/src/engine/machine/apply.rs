@@ -8,15 +8,14 @@ use raftcore::{Entry, EntryKind, Index, StorageApply};
 
 use super::Machine;
 use super::notes::Notes;
-use crate::calls::Answer;
 use crate::engine::failure::{Failure, guarded};
 use crate::engine::formats::command::{self, Command, Kind, Part, RequestHeader, SessionHeader};
 use crate::engine::formats::decision::Decision;
 use crate::engine::state::State;
 use crate::engine::state::requests::{self, Requests, Seen};
 use crate::engine::state::sessions::{Known, Outcome, Sessions};
-use crate::error::{Error, ErrorKind};
-use crate::state_machine::{ApplyError, At, StateMachine};
+use crate::types::error::{Answer, Error, ErrorKind};
+use crate::types::state_machine::{ApplyError, At, StateMachine};
 
 /// The committed entries that one job applies to the state machine, and the results of their
 /// commands. This struct also holds the host's replicated state that commands can change, such as

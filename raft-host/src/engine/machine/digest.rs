@@ -5,8 +5,8 @@ use std::io::{self, Write};
 use rustls::crypto::hash::Context;
 use rustls::crypto::ring::cipher_suite::TLS13_AES_128_GCM_SHA256;
 
-use crate::codec::Take;
-use crate::state_machine::StateMachine;
+use crate::types::codec::Take;
+use crate::types::state_machine::StateMachine;
 
 struct Hasher(Box<dyn Context>);
 

@@ -15,7 +15,7 @@ use raftcore_log::{GroupStorage, SnapshotReader};
 
 use super::failure::{Failure, guarded};
 use super::formats::Version;
-use crate::state_machine::{Frozen, StateMachine};
+use crate::types::state_machine::{Frozen, StateMachine};
 use apply::Application;
 use read::ReadBatch;
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use raftcore::{Index, Position};
 
 use crate::engine::ids::GroupId;
-use crate::replay::{ReplayFile, Span};
+use crate::engine::replay_file::{ReplayFile, Span};
 
 /// An entry counts as recent if it is fewer than this many entries behind the commit index. Recent
 /// entries are the likely causes of a crash, because members usually apply a command soon after it

@@ -5,9 +5,9 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crate::calls::lock;
 use crate::engine::ids::{CallId, Caller};
-use crate::state_machine::StateMachine;
+use crate::types::lock;
+use crate::types::state_machine::StateMachine;
 
 /// How a read is executed.
 #[doc(hidden)]

@@ -11,7 +11,7 @@ use crate::engine::formats::Version;
 use crate::engine::formats::decision::Decision;
 use crate::engine::ids::{FolderId, MemberId};
 use crate::engine::state::members::{Member, Members};
-use crate::status::Health;
+use crate::types::status::Health;
 
 /// The leader's view of a member.
 #[derive(Clone, Copy, Debug)]

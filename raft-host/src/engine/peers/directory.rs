@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use crate::engine::formats::Version;
 use crate::engine::ids::{ConnectionId, Endpoint, FolderId, HostId, Route};
-use crate::event::Event;
+use crate::types::event::Event;
 
 /// The backoff after the first failed dial. It doubles up to the limit that the caller gives.
 const FIRST_PAUSE: Duration = Duration::from_millis(50);

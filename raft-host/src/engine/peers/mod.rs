@@ -30,7 +30,7 @@ use super::formats::frame::{self, Frame, GroupFrame};
 use super::formats::records::Incarnation;
 use super::ids::{ConnectionId, Endpoint, GroupTag, HostId, Route};
 use super::outbox::Outbox;
-use crate::error::{Error, ErrorKind};
+use crate::types::error::{Error, ErrorKind};
 use connection::{Connection, Phase};
 use directory::Directory;
 use handshake::Local;

@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use raftcore_log::Usage;
 
 use crate::engine::ids::GroupId;
-use crate::options::Options;
+use crate::types::options::Options;
 
 /// A snapshot occupies at least one disk block.
 const MIN_SNAPSHOT_BYTES: u64 = 4096;

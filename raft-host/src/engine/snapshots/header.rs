@@ -4,11 +4,11 @@
 use raftcore::{Index, Position, Term};
 use raftcore_log::SnapshotReader;
 
-use crate::codec::{Put, Take};
 use crate::engine::failure::Failure;
 use crate::engine::ids::{FolderId, GroupId, MemberId};
 pub(crate) use crate::engine::state::prefix::encode;
 use crate::engine::state::{State, prefix};
+use crate::types::codec::{Put, Take};
 
 /// Reads the header of a snapshot, and leaves the reader at the start of the application state.
 pub(crate) fn read(reader: &mut SnapshotReader) -> Result<State, Failure> {

@@ -18,7 +18,7 @@ use crate::engine::ids::{ConnectionId, GroupId, GroupTag, HostId, Route};
 use crate::engine::jobs::Work;
 use crate::engine::outbox::Outbox;
 use crate::engine::peers::{Peers, Sender};
-use crate::event::Event;
+use crate::types::event::Event;
 
 /// Limits on concurrent outgoing snapshots: `MAX_STREAMS_PER_HOST` for each receiving host, and
 /// `MAX_STREAMS` in total.

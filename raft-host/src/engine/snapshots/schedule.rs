@@ -7,7 +7,7 @@ use raftcore::{Index, PeerStatus};
 
 use super::budget::Candidate;
 use crate::engine::ids::{GroupId, MemberId};
-use crate::options::Options;
+use crate::types::options::Options;
 
 /// The log's overhead per entry, in bytes.
 pub(crate) const ENTRY_BYTES: u64 = 32;

@@ -7,10 +7,10 @@ use std::fmt;
 
 use raftcore::Membership;
 
-use crate::codec::{Put, Take};
 use crate::engine::formats::decision::Decision;
 use crate::engine::formats::{Version, put_folder, put_text, take_folder, take_text};
 use crate::engine::ids::{Endpoint, FolderId, HostId, MemberId, Route};
+use crate::types::codec::{Put, Take};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Member {

@@ -7,7 +7,7 @@ pub(crate) mod requests;
 pub(crate) mod sessions;
 
 use super::formats::Version;
-use crate::codec::{Put, Take};
+use crate::types::codec::{Put, Take};
 use members::Members;
 use requests::Requests;
 use sessions::Sessions;

@@ -4,7 +4,7 @@
 use std::io::{self, Read};
 
 use super::State;
-use crate::codec::{Put, Take};
+use crate::types::codec::{Put, Take};
 
 pub(crate) fn encode(state: &State) -> Vec<u8> {
     let (mut encoded, mut prefix) = (Vec::new(), Vec::new());

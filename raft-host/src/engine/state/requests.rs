@@ -10,8 +10,8 @@ use std::sync::Arc;
 use rustls::crypto::ring::cipher_suite::TLS13_AES_128_GCM_SHA256;
 
 use super::sessions::{Outcome, put_outcome, take_outcome};
-use crate::codec::{Put, Take};
 use crate::engine::formats::command::RequestHeader;
+use crate::types::codec::{Put, Take};
 
 /// The fixed overhead of one request in the request id table, in bytes. The sizes of the request's
 /// id and result are counted separately.

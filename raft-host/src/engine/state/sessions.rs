@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::codec::{Put, Take};
 use crate::engine::formats::command::SessionHeader;
+use crate::types::codec::{Put, Take};
 
 /// A session expires this many entries after its last command.
 const MAX_IDLE_ENTRIES: u64 = 1 << 20;

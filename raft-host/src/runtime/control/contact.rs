@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use raftcore_log::CloseOnFork;
 
-use crate::control::{Contact, FILE};
+use crate::types::control::{Contact, FILE};
 
 /// Linux has abstract socket names, which vanish with their socket. Elsewhere the socket is a file.
 const SOCKET_PREFIX: &str = if cfg!(target_os = "linux") { "@raftcore-" } else { "/tmp/raftcore-" };

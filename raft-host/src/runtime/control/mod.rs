@@ -7,7 +7,7 @@
 
 mod contact;
 mod problems;
-mod session;
+mod status;
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpStream};
@@ -23,10 +23,11 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::Link;
 use super::closing::ThreadKind;
-use crate::control::{Reply, SECRET_BYTES};
-use crate::error::{Error, ErrorKind};
+use crate::types::control::{Reply, SECRET_BYTES};
+use crate::types::error::{Error, ErrorKind};
 use contact::Published;
 pub(super) use problems::Problems;
+pub(crate) use status::status;
 
 /// The maximum number of CLI clients that are served at a time.
 const MAX_SESSIONS: usize = 16;
@@ -39,7 +40,10 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 /// A Unix socket connection, wrapped in `TcpStream` because writes through that type never raise
 /// `SIGPIPE`.
-type Socket = CloseOnFork<TcpStream>;
+pub(crate) type Socket = CloseOnFork<TcpStream>;
+
+/// Serves the request of one authenticated client.
+pub(crate) type Handler = fn(&Arc<Socket>, &Arc<Link>) -> io::Result<()>;
 
 fn socket(stream: UnixStream) -> Socket {
     CloseOnFork::new(OwnedFd::from(stream).into())
@@ -51,12 +55,12 @@ pub(super) struct Control(Socket);
 
 impl Control {
     /// Opens the control channel, through which the CLI reaches the host that runs on this folder.
-    pub(super) fn start(folder: &Path, link: &Arc<Link>) -> io::Result<Self> {
+    pub(super) fn start(folder: &Path, handler: Handler, link: &Arc<Link>) -> io::Result<Self> {
         let (handle, stop) = UnixStream::pair()?;
         let (handle, stop) = (socket(handle), socket(stop));
         let (published, listener) = Published::new(folder)?;
         let (unidentified, sessions) = (Vec::new(), Vec::new());
-        let server = Server { published, listener, stop, unidentified, sessions };
+        let server = Server { handler, published, listener, stop, unidentified, sessions };
         link.spawn(ThreadKind::Control, |link| server.run(link))?;
         Ok(Self(handle))
     }
@@ -68,6 +72,7 @@ impl Control {
 }
 
 struct Server {
+    handler: Handler,
     published: Published,
     listener: CloseOnFork<UnixListener>,
     /// A socket that becomes readable when the host closes.
@@ -152,10 +157,11 @@ impl Server {
         ended.for_each(|(thread, _)| drop(thread.join()));
         if self.sessions.len() < MAX_SESSIONS {
             let (own, link) = (Arc::clone(&socket), Arc::clone(link));
+            let handler = self.handler;
             let builder = thread::Builder::new().name("raftcore-tool".to_owned());
             // Ignore an I/O error while serving the client. It means that the client has
             // disconnected or is too slow, so the client cannot be told about it.
-            if let Ok(thread) = builder.spawn(move || drop(session::run(&own, &link))) {
+            if let Ok(thread) = builder.spawn(move || drop(handler(&own, &link))) {
                 return self.sessions.push((thread, Arc::downgrade(&socket)));
             }
         }

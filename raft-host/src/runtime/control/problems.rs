@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use crate::event::Event;
-use crate::json;
+use crate::types::event::Event;
+use crate::types::json;
 
 const MAX_WARNINGS: usize = 8;
 /// The maximum number of remote hosts for which a connection error is stored. Above the limit, the

@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::Link;
 use super::task::Task;
 use super::workers::WATCH_INTERVAL;
-use crate::event::Event;
+use crate::types::event::Event;
 
 /// The engine counts as stalled after this many election timeouts without an iteration of its event
 /// loop. By then the other members consider this host dead.

@@ -8,7 +8,6 @@ mod expiry;
 mod explain;
 mod pem;
 
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use rustls::client::verify_server_name;
@@ -16,28 +15,13 @@ use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, ClientConnection, Connection, ServerConnection};
 
-use crate::address::Address;
-use crate::error::Error;
-use crate::paths;
+use crate::types::address::Address;
+use crate::types::error::Error;
+use crate::types::paths;
+use crate::types::tls::Tls;
 use credentials::{Contents, Credentials};
 pub(super) use expiry::Expiry;
 pub(super) use explain::refusal;
-
-/// The TLS files, in PEM or DER form: the trusted CA certificates, this host's certificate and its
-/// key. A host checks its own certificate when it opens. It reads the files again for new
-/// connections, so that renewed certificates take effect without a restart.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Tls {
-    /// The file with the certificates of the certificate authority (CA) that all hosts trust. The
-    /// file must contain no other certificates.
-    pub authority: PathBuf,
-    /// The file with this host's certificate, followed by any intermediate certificates. The
-    /// certificate must be valid for the DNS name or IP address by which other hosts know this
-    /// host. It must allow both server and client authentication.
-    pub certificate: PathBuf,
-    /// The private key of the certificate, without a passphrase.
-    pub key: PathBuf,
-}
 
 /// This host's certificate and trusted authorities, reloaded when the files change.
 pub(super) struct Identity {

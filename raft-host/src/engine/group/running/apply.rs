@@ -8,7 +8,6 @@ use raftcore::{Entry, EntryKind, Index};
 
 use super::log::configuration_after;
 use super::{Applied, Running};
-use crate::calls::Answer;
 use crate::engine::commands::proposals::Proposal;
 use crate::engine::commands::window::Sample;
 use crate::engine::commands::{Until, Wait};
@@ -20,7 +19,7 @@ use crate::engine::formats::decision::Decision;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::MemberId;
 use crate::engine::machine::apply::Application;
-use crate::error::{Error, ErrorKind};
+use crate::types::error::{Answer, Error, ErrorKind};
 
 /// The command results from one applied batch ([`Application`]) that callers have not received yet.
 struct Results {

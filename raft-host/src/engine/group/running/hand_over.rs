@@ -14,7 +14,7 @@ use crate::engine::commands::Until;
 use crate::engine::context::Context;
 use crate::engine::ids::{MemberId, mix};
 use crate::engine::state::members::Member;
-use crate::status::Health;
+use crate::types::status::Health;
 
 /// How long a leader must be unhealthy before it transfers leadership, in election timeouts. The
 /// leader waits because the fault may be transient.

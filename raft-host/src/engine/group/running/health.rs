@@ -13,7 +13,7 @@ use crate::engine::formats::health_report::HealthReport;
 use crate::engine::health::{Lag, Observation};
 use crate::engine::ids::{Endpoint, MemberId, Route};
 use crate::engine::state::members::Member;
-use crate::status::Health;
+use crate::types::status::Health;
 
 /// A member's view of its own health.
 #[derive(Default)]

@@ -7,7 +7,7 @@ use raftcore::Index;
 use raftcore_log::GroupStorage;
 
 use super::Running;
-use super::replay::Replaying;
+use super::after_crash::Replaying;
 use crate::engine::commands::Until;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;

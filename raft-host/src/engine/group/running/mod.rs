@@ -23,10 +23,11 @@
 //! | `backlog` | the bound for entries that wait for the state machine |
 //! | `confirmations` | asking the other voters how far they have applied the log |
 //! | `repairs` | upgrading the state machine, comparing states and skipping failing commands |
-//! | `replay` | finding out after a crash whether a command caused it |
+//! | `after_crash` | finding out after a crash whether a command caused it |
 //! | `report` | status and events |
 //! | `waits` | calls that wait for a condition of the group |
 
+mod after_crash;
 mod apply;
 mod backlog;
 mod confirmations;
@@ -44,7 +45,6 @@ mod ready;
 mod receive;
 mod rejoin;
 mod repairs;
-mod replay;
 mod report;
 mod resign;
 mod rest;

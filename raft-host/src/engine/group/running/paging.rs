@@ -1,5 +1,5 @@
 //! Limits the memory used by committed entries that wait to be applied. They stay in the log until
-//! the host has memory for them: see `engine::pages`.
+//! the host has memory for them: see `engine::queues::pages`.
 
 use raftcore::{Entry, StorageApply};
 

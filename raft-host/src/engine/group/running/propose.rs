@@ -12,7 +12,7 @@ use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{Endpoint, GroupTag};
 use crate::engine::peers::{MAX_UNSENT_BEFORE_COMMANDS, MAX_UNSENT_BEFORE_ENTRIES};
 use crate::engine::state::members::Member;
-use crate::error::{Error, ErrorKind};
+use crate::types::error::{Error, ErrorKind};
 
 /// Notifies a host that the commands that it forwarded were not appended. If `reason` is `None`,
 /// that host forwards the commands again.

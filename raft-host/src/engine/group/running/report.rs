@@ -7,8 +7,8 @@ use crate::engine::context::Context;
 use crate::engine::formats::Version;
 use crate::engine::ids::{HostId, MemberId};
 use crate::engine::state::members::Member;
-use crate::event::Event;
-use crate::status::{MemberStatus, Status};
+use crate::types::event::Event;
+use crate::types::status::{MemberStatus, Status};
 
 /// The values that were last reported in events.
 #[derive(Default)]

@@ -26,7 +26,7 @@ use crate::engine::formats::Version;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{Endpoint, MemberId, Route, mix};
 use crate::engine::state::members::Member;
-use crate::status::Health;
+use crate::types::status::Health;
 
 /// After this many idle ticks, a leader rests (stops sending heartbeats). Also used by followers:
 /// an awake follower that has received no heartbeat for this many ticks asks the leader for

@@ -18,9 +18,9 @@ use crate::engine::machine::{Save, Saved, Task};
 use crate::engine::snapshots::budget::Candidate;
 use crate::engine::snapshots::header::{self, Mark, Owner};
 use crate::engine::snapshots::outgoing::{Order, Stream};
-use crate::error::{Error, ErrorKind};
-use crate::event::Event;
-use crate::state_machine::Frozen;
+use crate::types::error::{Error, ErrorKind};
+use crate::types::event::Event;
+use crate::types::state_machine::Frozen;
 
 /// A new group postpones snapshots until it has raised its format version (see
 /// `awaits_first_version`). A group is new until it applies its first command. Its log can also

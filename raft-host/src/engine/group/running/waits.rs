@@ -8,7 +8,7 @@ use crate::engine::context::Context;
 use crate::engine::formats::Version;
 use crate::engine::ids::{MemberId, Route};
 use crate::engine::state::members::Member;
-use crate::error::{Error, ErrorKind};
+use crate::types::error::{Error, ErrorKind};
 
 fn number(number: u64) -> Result<Vec<u8>, Error> {
     Ok(number.to_le_bytes().to_vec())

@@ -1,0 +1,74 @@
+//! A FIFO semaphore that limits how many groups do something at once.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use crate::engine::ids::GroupId;
+
+#[derive(Debug, Default)]
+pub(crate) struct Permits {
+    running: BTreeSet<GroupId>,
+    waiting: VecDeque<GroupId>,
+    is_waiting: BTreeSet<GroupId>,
+    /// The groups whose turn has come. Only `LIMIT` groups may save (or restore) a snapshot at
+    /// once, and the others wait in a queue. `call_next` moves groups from that queue to this list.
+    /// A group must then call `begin` before the next `call_next`, or it loses its turn.
+    called: Vec<GroupId>,
+}
+
+impl Permits {
+    const LIMIT: usize = 8;
+
+    /// Tries to acquire a permit for `group`. On failure, queues the group and returns false.
+    pub(crate) fn begin(&mut self, group: GroupId) -> bool {
+        let is_next = self.waiting.is_empty() || self.called.contains(&group);
+        if is_next && self.running.len() < Self::LIMIT {
+            self.running.insert(group);
+            return true;
+        }
+        if self.is_waiting.insert(group) {
+            self.waiting.push_back(group);
+        }
+        false
+    }
+
+    pub(crate) fn end(&mut self, group: GroupId) {
+        self.running.remove(&group);
+    }
+
+    pub(crate) fn is_running(&self, group: GroupId) -> bool {
+        self.running.contains(&group)
+    }
+
+    pub(crate) fn has_next(&self) -> bool {
+        self.running.len() < Self::LIMIT && !self.waiting.is_empty()
+    }
+
+    /// Removes one group from the queue for each free permit, and returns the removed groups. They
+    /// may then call `begin` to acquire a permit.
+    pub(crate) fn call_next(&mut self) -> &[GroupId] {
+        self.called.clear();
+        while self.running.len() + self.called.len() < Self::LIMIT
+            && let Some(next) = self.waiting.pop_front()
+        {
+            self.is_waiting.remove(&next);
+            self.called.push(next);
+        }
+        &self.called
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn waiting_groups_start_in_fifo_order() {
+        let mut turns = Permits::default();
+        let begun: Vec<bool> = (1..=10).map(|id| turns.begin(GroupId(id))).collect();
+        assert_eq!(begun.iter().filter(|has_begun| **has_begun).count(), Permits::LIMIT);
+        turns.end(GroupId(1));
+        assert!(!turns.begin(GroupId(1)));
+        assert_eq!(turns.call_next(), [GroupId(9)]);
+        assert!(turns.begin(GroupId(9)) && !turns.has_next());
+    }
+}
