@@ -77,6 +77,15 @@ class Checks(unittest.TestCase):
         self.check(tidy.check_absent(core, "a\n#[cfg(test)]\nmod tests { std::fs::x() }"))
         self.check(tidy.check_absent("raft-ffi/src/x.rs", "unsafe { x() }"))
 
+    def test_a_circle_of_imports_is_reported(self):
+        def layers(low):
+            texts = {"x/src/high/a.rs": "use crate::low::Low;", "x/src/low.rs": low}
+            return tidy.check_layers("x/src", texts)
+        self.check(layers("use crate::types::Id;"))
+        self.check(layers("use crate::high::a::High;"), "in a circle")
+        self.check(layers("pub(crate) use super::{types, high};"), "in a circle")
+        self.check(layers("a\n#[cfg(test)]\nmod tests {\nuse crate::high::a::High;\n}"))
+
     def test_broken_links_are_reported(self):
         self.check(tidy.check_links("README.md", "[a](nowhere.md)"), "does not exist")
         self.check(tidy.check_links("README.md", "[a](#nowhere)"), "no heading")

@@ -5,6 +5,7 @@ Each check is a function that yields problems. `tools/test_tidy.py` shows that e
 The script uses only the standard library, and takes about a second.
 """
 
+import graphlib
 import re
 import subprocess
 import sys
@@ -49,6 +50,9 @@ ABSENT = [
     ("raft-ffi/src/", r"(?<!e)\bprintln!|\beprintln!|\bdbg!",
      "the C library must not print anything"),
 ]
+
+# The folders whose files and subfolders must not import each other in a circle.
+LAYERED = ["raft-host/src", "raft-host/src/engine", "raft-cli/src", "raft-cli/src/commands"]
 
 # The folders that a path in a document may be relative to, besides the root and the document's
 # folder.
@@ -176,6 +180,34 @@ def check_absent(name, text):
             found = re.search(pattern, line)
             if found and not line.lstrip().startswith("//"):
                 yield f"{name}:{number}: {found[0]}: {why}"
+
+
+def imports_of(name, text):
+    """Yields what a Rust file imports from its own crate, each as a path. Tests are exempt."""
+    source, _, inner = name.partition("/src/")
+    code = "" if inner.endswith("tests.rs") else text.split("#[cfg(test)]\nmod ")[0]
+    parent = Path(name).parents[name.endswith("/mod.rs")]
+    for start, rest in re.findall(r"^(?:pub\S* )?use (crate|super)::([^;]*);", code, re.MULTILINE):
+        prefix, _, listed = rest.partition("{")
+        base = f"{source}/src" if start == "crate" else parent
+        for item in listed.split(","):
+            yield f"{base}/{prefix}{item.strip()}".replace("::", "/")
+
+
+def check_layers(folder, texts):
+    """Checks that the files and subfolders of `folder` do not import each other in a circle."""
+    def part(path):
+        found = re.match(rf"{folder}/([a-z_]+)", path)
+        return found[1] if found else None
+
+    graph = {}
+    for name, text in texts.items():
+        if own := part(name):
+            graph.setdefault(own, set()).update(set(map(part, imports_of(name, text))) - {own})
+    try:
+        graphlib.TopologicalSorter(graph).prepare()
+    except graphlib.CycleError as error:
+        yield f"{folder}: these import each other in a circle: {', '.join(error.args[1])}"
 
 
 # ---- prose against code
@@ -439,6 +471,9 @@ def problems():
             yield from check_go_version(name, text, read("Cargo.toml"))
         if is_checked_prose(name):
             yield from check_rust_version(name, text, read("Cargo.toml"))
+    for folder in LAYERED:
+        inside = [name for name in files if name.startswith(f"{folder}/")]
+        yield from check_layers(folder, {name: read(name) for name in inside})
     yield from check_book(files)
     yield from check_snippets("README.md", read("README.md"))
     yield from check_versions(read("CHANGELOG.md"), read("Cargo.toml"), known.header)

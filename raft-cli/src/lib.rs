@@ -13,6 +13,7 @@ mod commands;
 mod contents;
 mod failure;
 mod files;
+mod folder;
 mod manual;
 mod output;
 mod running;

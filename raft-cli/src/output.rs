@@ -7,7 +7,7 @@ use std::io::{self, Write};
 use serde_json::{Value, json};
 
 use crate::failure::{Code, Failure};
-use crate::terminal;
+use crate::terminal::{self, escaped, replace_unsafe};
 
 #[derive(Default)]
 pub(crate) struct Output {
@@ -95,25 +95,6 @@ impl From<Failure> for Output {
     fn from(failure: Failure) -> Self {
         Self::new(json!({})).failing(Some(failure))
     }
-}
-
-/// Escapes the characters that could move the cursor, start a new line or reorder text.
-pub(crate) fn escaped(text: &str) -> String {
-    replace_unsafe(text, |character| character.escape_default().to_string())
-}
-
-fn replace_unsafe(text: &str, replacement: fn(char) -> String) -> String {
-    let mut safe = String::with_capacity(text.len());
-    for character in text.chars() {
-        let reorders = matches!(character, '\u{61c}' | '\u{200e}' | '\u{200f}')
-            || matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-        if character.is_control() || reorders {
-            safe += &replacement(character);
-        } else {
-            safe.push(character);
-        }
-    }
-    safe
 }
 
 /// The lines of a table with aligned columns.

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use crate::arguments::Arguments;
 use crate::channel::{self, Stream};
 use crate::failure::{Code, Failure, Result};
+use crate::folder::unreachable;
 use crate::output::{Output, items, named};
-use crate::target::unreachable;
 use crate::terminal::Progress;
 
 /// How much longer than a call's timeout the tool waits for the host's response.

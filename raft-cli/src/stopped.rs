@@ -13,9 +13,9 @@ use raftcore_host::repair::{self, Crash, FailedCommand};
 use raftcore_log::{Disk, DiskFile, ErrorKind, Folder, Options, Report};
 
 use crate::failure::{Failure, Result};
+use crate::folder::check_unused;
 use crate::output::named;
 use crate::system;
-use crate::target::check_unused;
 use crate::terminal::Progress;
 
 pub(crate) struct Stopped {

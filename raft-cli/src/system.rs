@@ -31,7 +31,7 @@ pub(crate) fn become_owner(folder: &Path) -> Result<()> {
     // example, in a container root may own it, and give the host access through a Unix group. So
     // use the owner of `IDENTITY_FILE`, which the host created in the folder. Use the folder's
     // owner only if that file cannot be found.
-    let log = path.join(crate::target::IDENTITY_FILE).symlink_metadata();
+    let log = path.join(crate::folder::IDENTITY_FILE).symlink_metadata();
     let owner = log.or_else(|_| nearest.metadata()).map_err(failed)?;
     let is_shared = owner.is_dir() && owner.mode() & 0o1000 != 0;
     if owner.uid() == 0 || is_shared {

@@ -6,12 +6,11 @@ use std::time::{Duration, Instant};
 
 use crate::arguments::Arguments;
 use crate::channel;
-use crate::failure::{Code, Failure, Result};
+use crate::failure::Result;
+use crate::folder::{check_folder, check_unused, is_in_use, unreachable};
 use crate::running::Running;
 use crate::stopped::Stopped;
 
-/// The file whose presence identifies a folder as a raftcore log.
-pub(crate) const IDENTITY_FILE: &str = "raftcore-log";
 /// How long to keep retrying when the data folder is locked but its host is unreachable. The host
 /// may be about to open its control socket, or to release the lock.
 const SETTLE_TIME: Duration = Duration::from_secs(2);
@@ -82,35 +81,4 @@ impl Target {
         check_unused(folder)?;
         Ok(Stopped::new(folder.to_owned(), Vec::new()))
     }
-}
-
-pub(crate) fn check_unused(folder: &Path) -> Result<()> {
-    if is_in_use(folder)? {
-        return Err(unreachable(folder, "the host is running: stop it for this command"));
-    }
-    Ok(())
-}
-
-pub(crate) fn unreachable(folder: &Path, cause: &str) -> Failure {
-    Failure { code: Code::Unreachable, ..Failure::at(folder, cause) }
-}
-
-fn is_in_use(folder: &Path) -> Result<bool> {
-    raftcore_log::is_in_use(folder).map_err(|error| unreachable(folder, &error.to_string()))
-}
-
-/// Fails if the folder contains neither `IDENTITY_FILE` nor a numbered log file. A folder with only
-/// log files passes, so that a later step reports it as damaged rather than unused.
-fn check_folder(folder: &Path) -> Result<()> {
-    let entries = folder.read_dir().map_err(|error| unreachable(folder, &error.to_string()))?;
-    let is_of_log = |path: &Path| {
-        let is_numbered =
-            path.file_stem().and_then(|it| it.to_str()?.parse::<u64>().ok()).is_some();
-        path.ends_with(IDENTITY_FILE)
-            || is_numbered && path.extension().is_some_and(|it| it == "log")
-    };
-    if entries.flatten().any(|entry| is_of_log(&entry.path())) {
-        return Ok(());
-    }
-    Err(unreachable(folder, "no host has used this folder: pass the folder that the program opens"))
 }

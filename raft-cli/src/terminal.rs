@@ -9,7 +9,25 @@ use std::time::{Duration, Instant};
 
 use crate::arguments::Arguments;
 use crate::failure::{Code, Failure, Result};
-use crate::output::escaped;
+
+/// Escapes the characters that could move the cursor, start a new line or reorder text.
+pub(crate) fn escaped(text: &str) -> String {
+    replace_unsafe(text, |character| character.escape_default().to_string())
+}
+
+pub(crate) fn replace_unsafe(text: &str, replacement: fn(char) -> String) -> String {
+    let mut safe = String::with_capacity(text.len());
+    for character in text.chars() {
+        let reorders = matches!(character, '\u{61c}' | '\u{200e}' | '\u{200f}')
+            || matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+        if character.is_control() || reorders {
+            safe += &replacement(character);
+        } else {
+            safe.push(character);
+        }
+    }
+    safe
+}
 
 /// Writes a line to standard error, ignoring errors.
 pub(crate) fn tell(line: &str) {

@@ -14,10 +14,11 @@ use crate::arguments::Arguments;
 use crate::contents::{self, Contents, Fingerprint};
 use crate::failure::{Failure, Result};
 use crate::files::{self, PRIVATE, Partial};
+use crate::folder::unreachable;
 use crate::output::{Output, all_named, cell, date, items, named, table};
 use crate::running::Running;
 use crate::stopped::Stopped;
-use crate::target::{Target, unreachable};
+use crate::target::Target;
 use crate::terminal::{Progress, confirm, tell};
 
 /// The file extension of the backups in a folder of backups.

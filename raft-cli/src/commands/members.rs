@@ -3,10 +3,10 @@
 use raftcore_host::control::Call;
 use serde_json::{Value, json};
 
-use super::status::state;
+use super::status::{member_table, state};
 use crate::arguments::Arguments;
 use crate::failure::{Failure, Result};
-use crate::output::{Output, cell, items, named, table};
+use crate::output::{Output, cell, items, named};
 use crate::running::Running;
 use crate::target::Target;
 use crate::terminal::confirm;
@@ -23,34 +23,6 @@ pub(crate) fn list(arguments: &Arguments<'_>) -> Result<Output> {
     let has_rows = remarks.len() < running.groups().len();
     let rows = if has_rows { member_table(running.groups()) } else { Vec::new() };
     Ok(Output::new(json!({ "groups": groups })).lines(rows).lines(remarks))
-}
-
-pub(super) fn member_table(groups: &[Value]) -> Vec<String> {
-    let mut rows = Vec::new();
-    for group in groups {
-        for member in items(&group["members"]) {
-            let [host, address, health, lag, metadata] =
-                ["host", "address", "health", "lag", "metadata"].map(|field| cell(&member[field]));
-            let heard = match member["last_contact"].as_f64() {
-                Some(seconds) => format!("{seconds:.1} s ago"),
-                None if member["host"] == group["host"] => "this host".to_owned(),
-                None => "never".to_owned(),
-            };
-            let role = role(group, member).to_owned();
-            rows.push([cell(&group["group"]), host, address, role, health, lag, heard, metadata]);
-        }
-    }
-    table(["group", "host", "address", "role", "health", "lag", "heard", "metadata"], rows)
-}
-
-fn role(group: &Value, member: &Value) -> &'static str {
-    match ["is_lost", "is_voter", "never_votes"].map(|field| member[field] == true) {
-        [true, _, _] => "lost",
-        [_, true, _] if member["host"] == group["leader"] => "leader",
-        [_, true, _] => "voter",
-        [_, _, true] => "learner",
-        _ => "joining",
-    }
 }
 
 fn has_member(group: &Value, host: u64) -> bool {

@@ -12,9 +12,9 @@ use crate::arguments::Arguments;
 use crate::contents::{self, Contents, Fingerprint};
 use crate::failure::{Failure, Result};
 use crate::files;
+use crate::folder::check_unused;
 use crate::output::{Output, named};
 use crate::system;
-use crate::target::check_unused;
 use crate::terminal::{Progress, confirm, tell};
 
 /// A backup to read. The file is opened early, before the process switches to the user who owns the

@@ -7,10 +7,9 @@ use raftcore_host::repair;
 use serde_json::{Value, json};
 
 use super::advice;
-use super::members::member_table;
 use crate::arguments::Arguments;
 use crate::failure::{Failure, Result, for_tool};
-use crate::output::{Output, cell, items, named};
+use crate::output::{Output, cell, items, named, table};
 use crate::running::{Running, id_of};
 use crate::stopped::Stopped;
 use crate::target::Target;
@@ -147,6 +146,34 @@ fn troubles(status: &Value) -> Vec<String> {
         group => line(format!("Warning about group {group}"), it),
     });
     connections.chain(warnings).collect()
+}
+
+pub(super) fn member_table(groups: &[Value]) -> Vec<String> {
+    let mut rows = Vec::new();
+    for group in groups {
+        for member in items(&group["members"]) {
+            let [host, address, health, lag, metadata] =
+                ["host", "address", "health", "lag", "metadata"].map(|field| cell(&member[field]));
+            let heard = match member["last_contact"].as_f64() {
+                Some(seconds) => format!("{seconds:.1} s ago"),
+                None if member["host"] == group["host"] => "this host".to_owned(),
+                None => "never".to_owned(),
+            };
+            let role = role(group, member).to_owned();
+            rows.push([cell(&group["group"]), host, address, role, health, lag, heard, metadata]);
+        }
+    }
+    table(["group", "host", "address", "role", "health", "lag", "heard", "metadata"], rows)
+}
+
+fn role(group: &Value, member: &Value) -> &'static str {
+    match ["is_lost", "is_voter", "never_votes"].map(|field| member[field] == true) {
+        [true, _, _] => "lost",
+        [_, true, _] if member["host"] == group["leader"] => "leader",
+        [_, true, _] => "voter",
+        [_, _, true] => "learner",
+        _ => "joining",
+    }
 }
 
 /// A short label for the group's state: "ready", or why it is not.
