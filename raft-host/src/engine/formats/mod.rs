@@ -3,6 +3,7 @@
 pub(crate) mod backup;
 pub(crate) mod command;
 pub(crate) mod decision;
+pub(crate) mod entry;
 pub(crate) mod founding;
 pub(crate) mod frame;
 pub(crate) mod health_report;

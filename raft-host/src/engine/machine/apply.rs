@@ -4,13 +4,14 @@
 
 use std::time::Duration;
 
-use raftcore::{Entry, EntryKind, Index, StorageApply};
+use raftcore::{Entry, Index, StorageApply};
 
 use super::Machine;
 use super::notes::Notes;
 use crate::engine::failure::{Failure, guarded};
-use crate::engine::formats::command::{self, Command, Kind, Part, RequestHeader, SessionHeader};
+use crate::engine::formats::command::{Command, Kind, Part, RequestHeader, SessionHeader};
 use crate::engine::formats::decision::Decision;
+use crate::engine::formats::entry::Contents;
 use crate::engine::state::State;
 use crate::engine::state::requests::{self, Requests, Seen};
 use crate::engine::state::sessions::{Known, Outcome, Sessions};
@@ -113,17 +114,14 @@ impl Application {
     }
 
     fn apply_entry(&mut self, entry: &Entry, machine: &mut Machine) -> Result<(), Failure> {
-        if entry.kind != EntryKind::Normal || entry.data.is_empty() {
-            return Ok(());
-        }
-        if Decision::is_in(&entry.data) {
-            let decision = Decision::decode(&entry.data).ok_or(Failure::UnknownFormat)?;
-            if let Decision::RaiseVersion(version) = decision {
+        let (time, mut parts) = match Contents::of(entry)? {
+            Contents::Commands(time, parts) => (time, parts),
+            Contents::Decision(Decision::RaiseVersion(version)) => {
                 machine.raise_version(version);
+                return Ok(());
             }
-            return Ok(());
-        }
-        let (time, mut parts) = command::read_entry(&entry.data).ok_or(Failure::UnknownFormat)?;
+            _ => return Ok(()),
+        };
         // The group's replicated time must not decrease, even if a new leader's clock is behind the
         // old leader's.
         self.time = self.time.max(time);

@@ -1,6 +1,7 @@
 //! The host's own replicated state in a group: the format version, members, sessions, request ids,
 //! the time and the command count. It is identical on all members, and is part of every snapshot.
 
+pub(crate) mod applied;
 pub(crate) mod members;
 pub(crate) mod prefix;
 pub(crate) mod requests;

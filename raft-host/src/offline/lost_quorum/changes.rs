@@ -18,7 +18,7 @@ use raftcore::{Entry, HardState, Index, Storage, Term};
 use raftcore_log::{Folder, GroupStorage};
 
 use super::decision::{Decision, Outcome, Survey, Survivor};
-use super::members::Replay;
+use super::members::StoredMembers;
 use super::survey::{failed, node, of_host, stored_groups};
 use super::{RandomAndTime, report};
 use crate::engine::{
@@ -236,26 +236,26 @@ fn correct_table(
     (survey, member): (&Survey, &Survivor),
     changes: &[Entry],
 ) -> Option<Vec<u8>> {
-    let (id, replay) =
-        (member.member_identity.member, Replay::up_to(storage, member.last.index).ok());
+    let (id, stored) =
+        (member.member_identity.member, StoredMembers::up_to(storage, member.last.index).ok());
     // A data folder in format version 1 may not record its host id, so fall back to the member
     // table.
-    let listed = replay.as_ref().and_then(|replay| Some(replay.members.get(id)?.host));
+    let listed = stored.as_ref().and_then(|stored| Some(stored.table().get(id)?.host));
     let host = survey.host.map(HostId).or(listed).unwrap_or(HostId(id.0));
     let at = Endpoint { host, folder: FolderId(survey.folder) };
-    let replay = replay.and_then(|mut replay| {
-        changes.iter().all(|entry| replay.apply(entry).is_some()).then_some(replay)
+    let stored = stored.and_then(|mut stored| {
+        changes.iter().all(|entry| stored.apply(entry).is_some()).then_some(stored)
     });
-    if let Some(mut replay) = replay {
-        if replay.has_only(id, at) {
+    if let Some(mut stored) = stored {
+        if stored.has_only(id, at) {
             return None;
         }
         // An older release cannot decode `Decision::Recover`, and the application may run such a
-        // release. So first try ordinary removal requests on `replay`, a copy of the state in
+        // release. So first try ordinary removal requests on `stored`, a copy of the state in
         // memory. Use them if the survivor is then the only member. Otherwise use
         // `Decision::Recover`.
-        let removals = Entry { data: replay.removals(id).into(), ..Entry::default() };
-        if replay.apply(&removals).is_some() && replay.has_only(id, at) {
+        let removals = Entry { data: stored.removals(id).into(), ..Entry::default() };
+        if stored.apply(&removals).is_some() && stored.has_only(id, at) {
             return Some(removals.data.to_vec());
         }
     }

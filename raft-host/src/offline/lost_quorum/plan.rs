@@ -4,7 +4,7 @@
 use raftcore_log::Folder;
 
 use super::decision::{Decision, Outcome, Snapshot, Survey};
-use super::members::Replay;
+use super::members::StoredMembers;
 use super::report;
 use super::survey::stored_groups;
 use crate::types::error::Error;
@@ -234,8 +234,9 @@ fn rejoining(
     // Read the members' addresses from the group's member table. If the table is unreadable, the
     // operator has to fill in the addresses.
     let last = own.groups[&group].last.index;
-    let replay = folder.group(group).ok().and_then(|storage| Replay::up_to(&storage, last).ok());
-    let members = replay.map(|replay| replay.members).unwrap_or_default();
+    let stored =
+        folder.group(group).ok().and_then(|storage| StoredMembers::up_to(&storage, last).ok());
+    let members = stored.map(|stored| stored.table().clone()).unwrap_or_default();
     let stays = |id| {
         let mut survivors = surveys.iter().filter_map(|survey| survey.groups.get(&group));
         decision.outcome == Outcome::Kept && survivors.any(|it| it.member_identity.member == id)

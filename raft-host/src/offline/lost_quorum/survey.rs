@@ -8,7 +8,7 @@ use raftcore::{Config, Membership, Node, Position, Storage};
 use raftcore_log::{Folder, GroupStorage};
 
 use super::decision::{Snapshot, Survey, Survivor};
-use super::members::Replay;
+use super::members::StoredMembers;
 use crate::engine::{GroupRecords, HOST_GROUP, HostRecords, MemberIdentity};
 use crate::types::error::Error;
 
@@ -56,7 +56,7 @@ fn survivor(storage: &GroupStorage, member_identity: MemberIdentity) -> Result<S
     if snapshot == Snapshot::Intact {
         // The log storage has already verified the checksums. Replay the entries to check that they
         // can also be decoded.
-        Replay::up_to(storage, index).map_err(failed)?;
+        StoredMembers::up_to(storage, index).map_err(failed)?;
     }
     let voters_of = |members: &Membership| -> Vec<u64> {
         members.voters_of_both().map(raftcore::NodeId::get).collect()

@@ -4,21 +4,22 @@
 
 use std::time::Duration;
 
-use raftcore::{Entry, EntryKind, Index};
+use raftcore::{Entry, Index};
 
-use super::log::configuration_after;
-use super::{Applied, Running};
+use super::Running;
 use crate::engine::commands::proposals::Proposal;
 use crate::engine::commands::window::Sample;
 use crate::engine::commands::{Until, Wait};
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
-use crate::engine::formats::command::{self, Command, Kind, MemberRequest, Part};
+use crate::engine::formats::command::{Command, Kind, Part};
 use crate::engine::formats::decision::Decision;
+use crate::engine::formats::entry::Contents;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::MemberId;
 use crate::engine::machine::apply::Application;
+use crate::types::codec::Take;
 use crate::types::error::{Answer, Error, ErrorKind};
 
 /// The command results from one applied batch ([`Application`]) that callers have not received yet.
@@ -65,7 +66,9 @@ impl Running {
                 }
                 let applied = match failure.take_if(|(index, _)| *index == entry.index) {
                     Some((_, failure)) => {
-                        let _ = self.apply_commands(entry, &mut results, context);
+                        if let Ok(Contents::Commands(_, parts)) = Contents::of(entry) {
+                            let _ = self.apply_commands(parts, &mut results, context);
+                        }
                         Err(failure)
                     }
                     None => self.apply_entry(entry, &mut results, context),
@@ -105,15 +108,24 @@ impl Running {
         results: &mut Results,
         context: &mut Context,
     ) -> Result<(), Failure> {
-        let changes_members = if entry.kind != EntryKind::Normal {
-            self.apply_configuration(entry)?;
-            true
-        } else if Decision::is_in(&entry.data) {
-            let decision = Decision::decode(&entry.data).ok_or(Failure::UnknownFormat)?;
-            self.apply_decision(decision, context);
-            true
-        } else {
-            !entry.data.is_empty() && self.apply_commands(entry, results, context)?
+        let changes_members = match Contents::of(entry)? {
+            Contents::Empty => false,
+            Contents::Configuration => {
+                // Apply the change to the Raft node and to the host's member table separately. The
+                // configuration that the node loaded from storage may already include the change,
+                // while the member table does not.
+                self.node.apply_conf_change_entry(entry)?;
+                self.applied.on_configuration(entry);
+                true
+            }
+            Contents::Decision(decision) => {
+                self.apply_decision(decision, context);
+                true
+            }
+            Contents::Commands(time, parts) => {
+                self.clock.observe(time, context.now());
+                self.apply_commands(parts, results, context)?
+            }
         };
         let is_new_term = entry.term > self.applied.position.term;
         self.applied.position = entry.position();
@@ -132,36 +144,8 @@ impl Running {
         Ok(())
     }
 
-    fn apply_configuration(&mut self, entry: &Entry) -> Result<(), Failure> {
-        // Apply the change to the Raft node and to the host's member table separately. The
-        // configuration that the node loaded from storage may already include the change, while the
-        // member table does not.
-        self.node.apply_conf_change_entry(entry)?;
-        let applied = &mut self.applied;
-        if let Some(new) = configuration_after(entry, &applied.configuration) {
-            applied.state.members.on_configuration(
-                applied.state.version,
-                &applied.configuration,
-                &new,
-            );
-            applied.configuration = new;
-        }
-        self.drop_departed_in_version_one();
-        Ok(())
-    }
-
-    /// If the group uses format version 1, drops removed members from the member table at once.
-    /// Later versions keep a removed member in the table until the leader has marked the removal as
-    /// final.
-    fn drop_departed_in_version_one(&mut self) {
-        if self.applied.state.version < Version::TWO {
-            self.applied.state.members.drop_departed(&self.applied.configuration);
-        }
-    }
-
     fn apply_decision(&mut self, decision: Decision, context: &mut Context) {
-        let Applied { state, configuration, .. } = &mut self.applied;
-        for member in state.members.decide(&mut state.version, &decision, configuration) {
+        for member in self.applied.on_decision(&decision) {
             let notice = GroupFrame::Removed { member: Some(member.id) };
             context.peers.send_to_group(member.route(), self.tag, notice);
         }
@@ -179,16 +163,14 @@ impl Running {
         }
     }
 
-    /// Completes the calls that proposed the commands in `entry`, and applies any membership
+    /// Completes the calls that proposed the commands in `parts`, and applies any membership
     /// requests among those commands. Returns whether there was such a request.
     fn apply_commands(
         &mut self,
-        entry: &Entry,
+        mut parts: Take<'_>,
         results: &mut Results,
         context: &mut Context,
     ) -> Result<bool, Failure> {
-        let (time, mut parts) = command::read_entry(&entry.data).ok_or(Failure::UnknownFormat)?;
-        self.applied.clock.observe(time, context.now());
         let mut changes_members = false;
         while !parts.is_empty() {
             let mut part = Part::take(&mut parts).ok_or(Failure::UnknownFormat)?;
@@ -200,7 +182,7 @@ impl Running {
                     && let Some((kind, body)) = part.next().filter(|_| result.is_some())
                     && let Some(Command::Members(request)) = Command::read(kind, body)
                 {
-                    (result, changes_members) = (Some(self.apply_member_request(request)), true);
+                    (result, changes_members) = (Some(self.applied.on_request(request)), true);
                 }
                 let result = result.or_else(|| results.unknown.clone().map(Err));
                 if let Some((proposal, result)) = proposals.get(place).zip(result) {
@@ -230,36 +212,6 @@ impl Running {
             });
         } else {
             proposal.answer(result, &mut context.out);
-        }
-    }
-
-    fn apply_member_request(&mut self, request: MemberRequest<'_>) -> Answer {
-        let number = |member: MemberId| member.0.to_le_bytes().to_vec();
-        let state = &mut self.applied.state;
-        match request {
-            MemberRequest::Add { host, address } => {
-                Ok(number(state.members.add(state.version, host, address)))
-            }
-            MemberRequest::AddLearner { host, address } => {
-                state.members.add_learner(host, address).map(number).ok_or_else(|| {
-                    let reason = format!("host {host} was added as a voter: remove it first");
-                    Error::rejected(reason.into_bytes())
-                })
-            }
-            MemberRequest::Remove { host } => {
-                let removed = state.members.remove(state.version, host);
-                self.drop_departed_in_version_one();
-                removed
-                    .map(number)
-                    .map_err(|reason| Error::rejected(reason.to_string().into_bytes()))
-            }
-            MemberRequest::Register { member, folder, address, metadata } => {
-                state.members.register(member, folder, address);
-                if let Some(metadata) = metadata.filter(|_| state.version >= Version::TWO) {
-                    state.members.set_metadata(member, folder, metadata);
-                }
-                Ok(Vec::new())
-            }
         }
     }
 }

@@ -302,10 +302,6 @@ impl Running {
     pub(super) fn next_time(&mut self, context: &Context) -> u64 {
         let agreed = self.leadership.as_ref().and_then(|leadership| leadership.agreed_offset);
         let agreed = agreed.or_else(|| self.agreed_offset(context));
-        self.applied.clock.next(
-            context.clocks,
-            agreed,
-            clock::tolerance(context.election_timeout()),
-        )
+        self.clock.next(context.clocks, agreed, clock::tolerance(context.election_timeout()))
     }
 }

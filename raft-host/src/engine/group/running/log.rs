@@ -4,12 +4,12 @@
 use std::cell::Cell;
 
 use raftcore::{
-    ConfState, Entries, Entry, HardState, Index, Membership, Snapshot, Storage, StorageError, Term,
-    wire,
+    ConfState, Entries, HardState, Index, Membership, Snapshot, Storage, StorageError, Term,
 };
 use raftcore_log::GroupStorage;
 
 use crate::engine::failure::Failure;
+use crate::engine::state::applied::{configuration_after, configuration_of};
 
 /// How many bytes of entries are read at a time when searching the log for configuration changes.
 const PAGE_BYTES: u64 = 1 << 20;
@@ -74,17 +74,6 @@ impl Storage for NodeLog {
     }
 }
 
-/// Converts a stored configuration to the core's validated `Membership`.
-pub(super) fn configuration_of(stored: &ConfState) -> Result<Membership, Failure> {
-    Membership::from_conf_state(stored).map_err(|_| Failure::UnknownFormat)
-}
-
-/// Returns the configuration that results from applying `entry` to `before`. Returns `None` for a
-/// change that cannot be applied, which every Raft node also skips.
-pub(super) fn configuration_after(entry: &Entry, before: &Membership) -> Option<Membership> {
-    before.apply(&wire::decode_conf_change(entry).ok()??.into()).ok()
-}
-
 /// Returns the configuration in effect after the entry at `index`. `index` must not be lower than
 /// the snapshot's index.
 ///
@@ -115,7 +104,7 @@ mod tests {
     use std::sync::Arc;
 
     use bytes::Bytes;
-    use raftcore::{EntryKind, Ready};
+    use raftcore::{Entry, EntryKind, Ready};
     use raftcore_log::{Folder, Options, SimDisk};
 
     use super::*;

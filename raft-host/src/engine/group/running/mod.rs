@@ -54,7 +54,7 @@ mod waits;
 
 use std::time::Duration;
 
-use raftcore::{Index, Membership, Node, Position, RoleKind, StorageApply};
+use raftcore::{Index, Node, RoleKind, StorageApply};
 use raftcore_log::GroupStorage;
 
 use crate::engine::commands::clock::GroupClock;
@@ -70,7 +70,7 @@ use crate::engine::ids::{Endpoint, GroupTag, HostId, MemberId, Route};
 use crate::engine::machine::Machine;
 use crate::engine::peers::directory::Listing;
 use crate::engine::snapshots::schedule::Schedule;
-use crate::engine::state::State;
+use crate::engine::state::applied::Applied;
 use crate::engine::state::members::Member;
 use backlog::Backlog;
 use confirmations::Confirmation;
@@ -103,6 +103,7 @@ pub(crate) struct Running {
     machine: Option<Machine>,
     work: MachineWork,
     applied: Applied,
+    clock: GroupClock,
     /// Committed entries that wait to be applied. The Raft node hands out at most about 1 MiB of
     /// unapplied entries. Later committed entries stay in the log until these are applied.
     to_apply: Vec<StorageApply>,
@@ -125,18 +126,6 @@ pub(crate) struct Running {
     digests: Vec<(u64, Digest)>,
     /// Whether the application is closing the group.
     is_closing: bool,
-}
-
-/// The state that results from the applied entries.
-#[derive(Default)]
-struct Applied {
-    /// The last applied entry.
-    position: Position,
-    state: State,
-    /// The Raft configuration after the last applied entry. The Raft node may already have a newer
-    /// one.
-    configuration: Membership,
-    clock: GroupClock,
 }
 
 /// Fallback routes, which say on which host and data folder a member runs. They are used while the

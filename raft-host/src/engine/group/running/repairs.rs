@@ -3,7 +3,7 @@
 
 use raftcore::{Body, Index, Message};
 
-use super::{Applied, Running};
+use super::Running;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
@@ -13,6 +13,7 @@ use crate::engine::formats::report::{Digest, History, Report};
 use crate::engine::group::stopped::Stopped;
 use crate::engine::ids::{Endpoint, MemberId, Route};
 use crate::engine::machine::apply::Application;
+use crate::engine::state::applied::Applied;
 
 /// How many state digests a member keeps for `verify` calls.
 const KEPT_DIGESTS: usize = 16;

@@ -6,8 +6,7 @@ use std::time::Duration;
 use raftcore::{Body, Index, Message, NodeId, Snapshot, SnapshotStatus, Storage, Term};
 use raftcore_log::SnapshotReader;
 
-use super::log::configuration_of;
-use super::{Applied, Running};
+use super::Running;
 use crate::engine::commands::Until;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
@@ -18,6 +17,7 @@ use crate::engine::machine::{Save, Saved, Task};
 use crate::engine::snapshots::budget::Candidate;
 use crate::engine::snapshots::header::{self, Mark, Owner};
 use crate::engine::snapshots::outgoing::{Order, Stream};
+use crate::engine::state::applied::{Applied, configuration_of};
 use crate::types::error::{Error, ErrorKind};
 use crate::types::event::Event;
 use crate::types::state_machine::Frozen;
@@ -55,7 +55,7 @@ impl Running {
         self.applied.state = header::read(&mut reader)?;
         self.applied.position = snapshot.position;
         self.applied.configuration = configuration_of(&snapshot.conf_state)?;
-        self.applied.clock.observe(self.applied.state.time, context.now());
+        self.clock.observe(self.applied.state.time, context.now());
         self.on_members_changed(context);
         self.snapshots.last_command = Some(self.applied.state.commands);
         self.work.is_restoring = true;

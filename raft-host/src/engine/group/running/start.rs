@@ -6,7 +6,7 @@ use raftcore_log::GroupStorage;
 
 use super::log::{NodeLog, configuration_at};
 use super::machine::MachineWork;
-use super::{Applied, Routes, Running, Timers};
+use super::{Routes, Running, Timers};
 use crate::engine::commands::Calls;
 use crate::engine::context::{Context, TICKS_PER_ELECTION};
 use crate::engine::failure::Failure;
@@ -130,7 +130,8 @@ impl Running {
             leadership: None,
             resignation: None,
             machine: machine.take(),
-            applied: Applied::default(),
+            applied: Default::default(),
+            clock: Default::default(),
             work,
             to_apply: Vec::new(),
             paging: Default::default(),
@@ -181,7 +182,7 @@ impl Running {
         let log_bytes = if entries > 0 { log_bytes } else { 0 };
         self.snapshots.on_loaded(snapshot.index(), last_bytes, entries, log_bytes);
         self.set_deadline(self.machine.as_ref().and_then(|machine| machine.deadline));
-        self.applied.clock.observe(state.time, context.now());
+        self.clock.observe(state.time, context.now());
         (self.applied.position, self.applied.state) = (position, state);
         self.applied.configuration = configuration;
         self.list_members(context);

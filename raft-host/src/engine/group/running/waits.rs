@@ -2,11 +2,12 @@
 
 use raftcore::Index;
 
-use super::{Applied, Running};
+use super::Running;
 use crate::engine::commands::{Until, Wait};
 use crate::engine::context::Context;
 use crate::engine::formats::Version;
 use crate::engine::ids::{MemberId, Route};
+use crate::engine::state::applied::Applied;
 use crate::engine::state::members::Member;
 use crate::types::error::{Error, ErrorKind};
 
