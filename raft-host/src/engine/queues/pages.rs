@@ -5,9 +5,9 @@
 //! Slow state machines could then block all other groups, so there are two exceptions. A group may
 //! always hold its equal share of the budget, and one group at a time may exceed the budget.
 
-use std::collections::VecDeque;
 use std::time::Duration;
 
+use super::Queue;
 use crate::engine::ids::GroupId;
 use crate::types::options::Options;
 
@@ -17,7 +17,7 @@ pub(crate) struct Pages {
     /// share is this budget divided by the number of groups.
     budget: u64,
     bytes: u64,
-    waiting: VecDeque<GroupId>,
+    waiting: Queue,
     /// The one group that may currently exceed the memory budget, and the time at which its
     /// permission expires. A group that has not released its entries by that time is assumed to
     /// hang, and the permission passes to the next queued group.
@@ -26,9 +26,9 @@ pub(crate) struct Pages {
 }
 
 impl Pages {
-    pub(crate) const fn new(options: &Options) -> Self {
+    pub(crate) fn new(options: &Options) -> Self {
         let (budget, patience) = (options.log.memory_bytes / 4, options.election_timeout);
-        Self { budget, bytes: 0, waiting: VecDeque::new(), extra: None, patience }
+        Self { budget, bytes: 0, waiting: Queue::default(), extra: None, patience }
     }
 
     /// The total size of the committed entries that all groups hold in memory.
@@ -58,7 +58,7 @@ impl Pages {
     }
 
     pub(crate) fn wait(&mut self, group: GroupId) {
-        self.waiting.push_back(group);
+        self.waiting.push(group);
     }
 
     pub(crate) fn has_next(&self, now: Duration) -> bool {
@@ -68,7 +68,7 @@ impl Pages {
 
     /// Returns the next queued group that may load a page of committed entries.
     pub(crate) fn call_next(&mut self, now: Duration) -> Option<GroupId> {
-        self.has_next(now).then(|| self.waiting.pop_front())?
+        self.has_next(now).then(|| self.waiting.pop())?
     }
 
     /// Called when `group` leaves the queue and may load its next page of committed entries. If the

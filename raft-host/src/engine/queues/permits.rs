@@ -1,14 +1,14 @@
 //! A FIFO semaphore that limits how many groups do something at once.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
+use super::Queue;
 use crate::engine::ids::GroupId;
 
 #[derive(Debug, Default)]
 pub(crate) struct Permits {
     running: BTreeSet<GroupId>,
-    waiting: VecDeque<GroupId>,
-    is_waiting: BTreeSet<GroupId>,
+    waiting: Queue,
     /// The groups whose turn has come. Only `LIMIT` groups may save (or restore) a snapshot at
     /// once, and the others wait in a queue. `call_next` moves groups from that queue to this list.
     /// A group must then call `begin` before the next `call_next`, or it loses its turn.
@@ -25,9 +25,7 @@ impl Permits {
             self.running.insert(group);
             return true;
         }
-        if self.is_waiting.insert(group) {
-            self.waiting.push_back(group);
-        }
+        self.waiting.push(group);
         false
     }
 
@@ -48,9 +46,8 @@ impl Permits {
     pub(crate) fn call_next(&mut self) -> &[GroupId] {
         self.called.clear();
         while self.running.len() + self.called.len() < Self::LIMIT
-            && let Some(next) = self.waiting.pop_front()
+            && let Some(next) = self.waiting.pop()
         {
-            self.is_waiting.remove(&next);
             self.called.push(next);
         }
         &self.called

@@ -13,7 +13,6 @@ pub(super) struct Paging {
     bytes: u64,
     /// Whether the node was told to stop returning committed entries.
     is_paused: bool,
-    is_in_line: bool,
 }
 
 fn bytes_of(page: &StorageApply) -> u64 {
@@ -36,7 +35,7 @@ impl Running {
             return self.node.resume_backlog();
         }
         self.node.pause_backlog();
-        if self.wants_page() && !std::mem::replace(&mut self.paging.is_in_line, true) {
+        if self.wants_page() {
             context.pages.wait(self.tag.group);
         }
     }
@@ -55,7 +54,6 @@ impl Running {
     /// Loads the next page (size-limited batch) of committed entries. Groups queue for the host's
     /// memory budget, and this method is called when it is this group's turn.
     pub(crate) fn take_page(&mut self, context: &mut Context) -> Result<(), Failure> {
-        self.paging.is_in_line = false;
         if !self.wants_page() {
             return Ok(());
         }
