@@ -9,7 +9,7 @@ use raftcore_log::{GroupStorage, SnapshotReader, SnapshotWriter};
 
 use super::failure::{Failure, guarded};
 use super::ids::{ConnectionId, GroupId};
-use super::machine::{Machine, Output, Save, Saved, Task, Versions};
+use super::machine::{Machine, Method, Output, Save, Saved, Task, Versions};
 use crate::types::state_machine::Frozen;
 
 /// The chunk size of a snapshot transfer.
@@ -123,18 +123,13 @@ impl Job {
         self.0.group().map_or(0, |group| group.0)
     }
 
-    /// The name of the state machine method that the job calls, if any.
-    pub(crate) const fn method(&self) -> Option<&'static str> {
+    /// The state machine method that the job calls, if any.
+    pub(crate) const fn method(&self) -> Option<Method> {
         match &self.0 {
-            Work::Call { task, .. } => Some(task.name()),
-            Work::Drop { .. } => Some("destructor"),
+            Work::Call { task, .. } => Some(task.method()),
+            Work::Drop { .. } => Some(Method::Destructor),
             _ => None,
         }
-    }
-
-    /// Whether the job applies committed entries to a state machine.
-    pub(crate) const fn is_apply(&self) -> bool {
-        matches!(self.0, Work::Call { task: Task::Apply(_), .. })
     }
 
     /// Whether this job could be a state machine's last `persist` call, which makes its state
@@ -222,7 +217,7 @@ fn write_chunk(
 impl std::fmt::Debug for Work {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
-            Self::Call { task, .. } => task.name(),
+            Self::Call { task, .. } => task.method().name(),
             Self::SaveCopy { .. } => "SaveCopy",
             Self::Drop { .. } => "Drop",
             Self::Fetch { .. } => "Fetch",

@@ -71,5 +71,6 @@ pub use self::host::Engine;
 pub(crate) use self::host::check_host_id;
 pub(crate) use self::ids::{Endpoint, FolderId, GroupId, GroupIdentity, HostId, MemberId};
 pub use self::jobs::{Done, Job};
+pub(crate) use self::machine::Method;
 pub use self::machine::read::Reader;
 pub(crate) use self::shared_status::SharedStatus;

@@ -17,8 +17,9 @@ use std::time::{Duration, Instant};
 use super::Link;
 use super::closing::ThreadKind;
 use super::driver::Driver;
-use super::task::{Lane, Purpose, Task};
+use super::task::{Lane, Purpose, Task, describe};
 use crate::engine::Done;
+use crate::engine::Method;
 use crate::engine::buffers::KEPT_ITEMS;
 use crate::types::event::Event;
 use crate::types::lock;
@@ -87,7 +88,7 @@ pub(super) struct Loan {
     /// How many application tasks the thread has started since it released the engine.
     tasks: u64,
     lane: Lane,
-    name: &'static str,
+    method: Option<Method>,
 }
 
 #[derive(Default)]
@@ -96,8 +97,8 @@ struct SlowLane {
     /// Whether this task queue is scheduled: either a thread is running it, or it is listed in
     /// `ready` and waits for a thread.
     is_scheduled: bool,
-    /// The start time and name of this queue's current task.
-    running: Option<(Instant, &'static str)>,
+    /// The start time and state machine method of this queue's current task.
+    running: Option<(Instant, Option<Method>)>,
     quick_tasks_needed: u32,
     last_report: Option<Instant>,
     /// Whether a warning about the current task was already issued.
@@ -229,7 +230,7 @@ impl Pool {
                 continue;
             }
             tasks += 1;
-            state.loan = Some(Loan { number, tasks, lane, name: task.name() });
+            state.loan = Some(Loan { number, tasks, lane, method: task.method() });
             drop(state);
             let done = task.run(link);
             state = lock(&self.state);
@@ -281,12 +282,12 @@ impl Pool {
     /// Runs the tasks of one queue until it is empty. This thread counts as busy until then.
     fn run_lane<'a>(&'a self, mut state: Guard<'a>, id: Lane, link: &Arc<Link>) -> Guard<'a> {
         while let Some(lane) = state.lanes.get_mut(&id) {
-            if let Some((began, name)) = lane.running.take() {
+            if let Some((began, method)) = lane.running.take() {
                 let took = began.elapsed();
                 let needed = lane.quick_tasks_needed.saturating_sub(1);
                 lane.quick_tasks_needed = if took >= SLOW { QUICK_TASKS } else { needed };
                 if took >= LONG && (std::mem::take(&mut lane.is_reported) || lane.may_report()) {
-                    report(id, name, "took", took, link);
+                    report(id, method, "took", took, link);
                 }
             }
             let Some(task) = lane.tasks.pop_front() else {
@@ -296,7 +297,7 @@ impl Pool {
                 }
                 break;
             };
-            lane.running = Some((Instant::now(), task.name()));
+            lane.running = Some((Instant::now(), task.method()));
             drop(state);
             task.run(link).into_iter().for_each(|done| link.send_done(done));
             state = lock(&self.state);
@@ -328,10 +329,10 @@ impl Pool {
     /// For the watchdog thread: warns about long-running tasks.
     pub(super) fn report_long_tasks(&self, link: &Link) {
         for (id, lane) in &mut lock(&self.state).lanes {
-            let Some((began, name)) = lane.running else { continue };
+            let Some((began, method)) = lane.running else { continue };
             if began.elapsed() >= LONG && !lane.is_reported && lane.may_report() {
                 lane.is_reported = true;
-                report(*id, name, "has been running for", began.elapsed(), link);
+                report(*id, method, "has been running for", began.elapsed(), link);
             }
         }
     }
@@ -343,9 +344,11 @@ impl Pool {
 
     pub(super) fn is_saving_or_restoring(&self) -> bool {
         lock(&self.state).lanes.iter().any(|(id, lane)| {
-            let is_snapshot =
-                |name| id.purpose == Purpose::Snapshot || matches!(name, "save" | "restore");
-            lane.running.is_some_and(|(_, name)| is_snapshot(name))
+            let is_snapshot = |method| {
+                id.purpose == Purpose::Snapshot
+                    || matches!(method, Some(Method::Save | Method::Restore))
+            };
+            lane.running.is_some_and(|(_, method)| is_snapshot(method))
         })
     }
 
@@ -364,7 +367,7 @@ fn take_over(state: &mut State, loan: Loan, is_slow: bool) {
     let now = Instant::now();
     let began = now.checked_sub(SLOW).filter(|_| is_slow).unwrap_or(now);
     let lane = state.lanes.entry(loan.lane).or_default();
-    (lane.is_scheduled, lane.running) = (true, Some((began, loan.name)));
+    (lane.is_scheduled, lane.running) = (true, Some((began, loan.method)));
     (state.loan, state.busy) = (None, state.busy + 1);
     for task in std::mem::take(&mut state.inline) {
         let has_worker = state.busy < MAX_WORKERS && task.lane.purpose != Purpose::Wake;
@@ -376,14 +379,14 @@ fn take_over(state: &mut State, loan: Loan, is_slow: bool) {
     }
 }
 
-fn report(lane: Lane, name: &str, verb: &str, time: Duration, link: &Link) {
+fn report(lane: Lane, method: Option<Method>, verb: &str, time: Duration, link: &Link) {
     let waiting = match lane.purpose {
         Purpose::Machine => "commands and reads",
         Purpose::Callback | Purpose::Wake => "later callbacks",
         // Do not warn about a slow snapshot task, because it does not delay commands or reads.
         Purpose::Snapshot => return,
     };
-    let (what, seconds) = (lane.describe(name), time.as_secs_f64());
+    let (what, seconds) = (describe(method), time.as_secs_f64());
     let reason = format!("{what} {verb} {seconds:.1} s: the group's {waiting} wait for it");
     link.report(Event::Warning { group: lane.group, reason });
 }

@@ -14,7 +14,8 @@ use raftcore_log::this_process;
 use super::Link;
 use super::closing::ThreadKind;
 use super::pool::{LONG, REPORT_PAUSE};
-use super::task::{Lane, Purpose, Task};
+use super::task::{Lane, Purpose, Task, describe};
+use crate::engine::Method;
 use crate::runtime::calls::Callback;
 use crate::types::event::Event;
 use crate::types::lock;
@@ -41,8 +42,8 @@ pub(super) struct Single {
 
 #[derive(Default)]
 struct Progress {
-    /// The start time, task queue and name of the running task.
-    running: Option<(Instant, Lane, &'static str)>,
+    /// The start time, task queue and state machine method of the running task.
+    running: Option<(Instant, Lane, Option<Method>)>,
     last_report: Option<Instant>,
 }
 
@@ -81,7 +82,7 @@ impl Single {
     fn run(&self, work: Work, link: &Link) {
         match work {
             Work::Task(task) => {
-                lock(&self.progress).running = Some((Instant::now(), task.lane, task.name()));
+                lock(&self.progress).running = Some((Instant::now(), task.lane, task.method()));
                 let done = task.run(link);
                 lock(&self.progress).running = None;
                 done.into_iter().for_each(|done| link.send_done(done));
@@ -94,13 +95,13 @@ impl Single {
     /// For the watchdog thread: warns about a long-running task.
     pub(super) fn report_long_task(&self, link: &Link) {
         let mut progress = lock(&self.progress);
-        let Some((began, lane, name)) = progress.running else { return };
+        let Some((began, lane, method)) = progress.running else { return };
         let may_report = |last: Instant| last < began && last.elapsed() >= REPORT_PAUSE;
         if began.elapsed() < LONG || !progress.last_report.is_none_or(may_report) {
             return;
         }
         progress.last_report = Some(Instant::now());
-        let (what, seconds) = (lane.describe(name), began.elapsed().as_secs_f64());
+        let (what, seconds) = (describe(method), began.elapsed().as_secs_f64());
         let reason = format!(
             "{what} has been running for {seconds:.1} s: all groups wait for it, because of the \
              option `single_thread`"
@@ -109,7 +110,7 @@ impl Single {
     }
 
     pub(super) fn is_saving_or_restoring(&self) -> bool {
-        matches!(lock(&self.progress).running, Some((_, _, "save" | "restore")))
+        matches!(lock(&self.progress).running, Some((_, _, Some(Method::Save | Method::Restore))))
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use super::Link;
-use crate::engine::{Done, Job};
+use crate::engine::{Done, Job, Method};
 use crate::runtime::calls::Reply;
 use crate::types::lock;
 
@@ -34,16 +34,11 @@ impl Lane {
     pub(super) const fn is_for_machine(self) -> bool {
         matches!(self.purpose, Purpose::Machine | Purpose::Snapshot)
     }
+}
 
-    /// Describes a task of this queue for a warning message. `name` is the state machine method
-    /// that the task calls, if any.
-    pub(super) fn describe(self, name: &str) -> String {
-        if self.is_for_machine() {
-            format!("the state machine's {name}")
-        } else {
-            "a callback".into()
-        }
-    }
+/// Describes a task for a warning message, by the state machine method that it calls, if any.
+pub(super) fn describe(method: Option<Method>) -> String {
+    method.map_or("a callback".into(), |method| format!("the state machine's {}", method.name()))
 }
 
 pub(super) struct Task {
@@ -109,11 +104,11 @@ impl Task {
         }
     }
 
-    /// The name of the state machine method that the task calls. Empty if it calls none.
-    pub(super) fn name(&self) -> &'static str {
+    /// The state machine method that the task calls, if any.
+    pub(super) fn method(&self) -> Option<Method> {
         match &self.work {
-            Work::Job(job) => job.method().unwrap_or_default(),
-            Work::Replies(_) => "",
+            Work::Job(job) => job.method(),
+            Work::Replies(_) => None,
         }
     }
 
@@ -121,7 +116,7 @@ impl Task {
         match self.work {
             Work::Replies(replies) => replies.into_iter().for_each(Reply::deliver),
             Work::Job(job) if !link.is_closing() || job.is_last_persist() => {
-                let began = job.is_apply().then(|| link.now());
+                let began = (job.method() == Some(Method::Apply)).then(|| link.now());
                 let done = job.run();
                 if let Some(time) = began.map(|began| link.now().saturating_sub(began)) {
                     lock(&link.apply_times).observe(time);

@@ -121,17 +121,44 @@ impl Save {
     }
 }
 
-impl Task {
-    /// The name of the state machine method that the task calls.
-    pub(crate) const fn name(&self) -> &'static str {
+/// The state machine's method that a job calls.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Method {
+    Persisted,
+    Apply,
+    Read,
+    Persist,
+    Save,
+    StateDigest,
+    Restore,
+    Destructor,
+}
+
+impl Method {
+    pub(crate) const fn name(self) -> &'static str {
         match self {
-            Self::Recall => "persisted",
-            Self::Apply(_) => "apply",
-            Self::Read(_) => "read",
-            Self::Persist { .. } => "persist",
-            Self::Save(_) => "save",
-            Self::Digest { .. } => "state_digest",
-            Self::Restore { .. } => "restore",
+            Self::Persisted => "persisted",
+            Self::Apply => "apply",
+            Self::Read => "read",
+            Self::Persist => "persist",
+            Self::Save => "save",
+            Self::StateDigest => "state_digest",
+            Self::Restore => "restore",
+            Self::Destructor => "destructor",
+        }
+    }
+}
+
+impl Task {
+    pub(crate) const fn method(&self) -> Method {
+        match self {
+            Self::Recall => Method::Persisted,
+            Self::Apply(_) => Method::Apply,
+            Self::Read(_) => Method::Read,
+            Self::Persist { .. } => Method::Persist,
+            Self::Save(_) => Method::Save,
+            Self::Digest { .. } => Method::StateDigest,
+            Self::Restore { .. } => Method::Restore,
         }
     }
 }
