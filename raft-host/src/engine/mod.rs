@@ -40,11 +40,14 @@ mod outbox;
 
 mod peers;
 
-mod commands;
 mod membership;
 mod snapshots;
 
 mod context;
+
+mod rules;
+
+mod commands;
 
 mod group;
 

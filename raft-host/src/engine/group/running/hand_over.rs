@@ -9,10 +9,10 @@ use raftcore::{Index, PeerStatus};
 
 use super::Running;
 use super::health::reports_health;
-use super::lead::progress_of;
 use crate::engine::commands::Until;
 use crate::engine::context::Context;
 use crate::engine::ids::{MemberId, mix};
+use crate::engine::rules::view::progress_of;
 use crate::engine::state::members::Member;
 use crate::types::status::Health;
 

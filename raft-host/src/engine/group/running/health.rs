@@ -12,6 +12,8 @@ use crate::engine::formats::frame::GroupFrame;
 use crate::engine::formats::health_report::HealthReport;
 use crate::engine::health::{Lag, Observation};
 use crate::engine::ids::{Endpoint, MemberId, Route};
+use crate::engine::rules::view::{GroupView, MemberView};
+use crate::engine::state::applied::Applied;
 use crate::engine::state::members::Member;
 use crate::types::status::Health;
 
@@ -69,7 +71,7 @@ impl Running {
         self.tick_own_lag(context);
         self.tick_contacts(context);
         self.health.is_report_due = true;
-        if self.rest.is_resting && self.health_report(context) != self.health.reported {
+        if self.rest.is_resting() && self.health_report(context) != self.health.reported {
             self.send_health_report(context);
         }
     }
@@ -131,7 +133,7 @@ impl Running {
         for member in members.iter().filter(|member| member.id != self.own) {
             let (clock, route) = (leadership.clock, self.route_of(member));
             let contact = leadership.contact_mut(member.id);
-            let missed = contact.missed_heartbeats.saturating_add((!self.rest.is_resting).into());
+            let missed = contact.missed_heartbeats.saturating_add((!self.rest.is_resting()).into());
             contact.missed_heartbeats = missed;
             if !reports_health(route, context) {
                 let applied = self.match_index(member.id);
@@ -280,6 +282,24 @@ impl Running {
             lag: contact.lag,
             health_report: contact.health_report,
         }
+    }
+
+    /// Collects the facts about all members for a rule. `applied` is this member's own field. It is
+    /// passed apart, so that the view borrows no other field, and the rule can change its state.
+    pub(super) fn view<'a>(&self, applied: &'a Applied, context: &Context) -> GroupView<'a> {
+        let members = applied.state.members.iter().map(|member| {
+            let seen = self.observe(member, context);
+            MemberView {
+                member,
+                route: self.route_of(member),
+                is_own: member.id == self.own,
+                is_voter: member.votes_in(&applied.configuration),
+                health: seen.health(context.election_timeout()),
+                answered: self.contact(member.id).and_then(|contact| contact.answered),
+                applied: seen.health_report.applied,
+            }
+        });
+        GroupView { applied, members: members.collect() }
     }
 
     pub(super) fn own_health(&self, context: &Context) -> Health {

@@ -16,8 +16,10 @@ use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
 use crate::engine::formats::command::{self, Kind, Origin, PartWriter};
 use crate::engine::formats::decision::Decision;
+use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{FolderId, MemberId, Route};
 use crate::engine::membership::changes::{Facts, Situation, Step};
+use crate::engine::rules::view::progress_of;
 use crate::engine::state::members::Member;
 
 /// How long the leader waits for the other voters to respond before it decides on a member's
@@ -68,22 +70,18 @@ impl Leadership {
     }
 }
 
-pub(super) fn progress_of(status: &Status, member: MemberId) -> Option<&PeerStatus> {
-    status.progress.iter().find(|peer| MemberId::from(peer.id) == member)
-}
-
 impl Running {
     /// Creates or drops the leader's state when the node's role has changed.
     pub(super) fn follow_role(&mut self, context: &mut Context) {
         let term = self.is_leader().then(|| self.term());
         if self.leadership.as_ref().map(|leadership| leadership.term) != term {
             let agreed_offset = self.agreed_offset(context);
-            (self.rest.is_resting, self.rest.since) = (false, context.now());
+            self.rest.on_role_changed(context);
             if term.is_some() {
                 context.led.insert(self.tag.group);
             } else {
                 context.led.remove(&self.tag.group);
-                self.wake_others(context);
+                self.send_to_others(&GroupFrame::Wake, context);
             }
             self.leadership = term.map(|term| {
                 Box::new(Leadership {

@@ -1,9 +1,9 @@
-//! `Running`, a group in which this host is a running member. This file defines its fields and its
-//! tick.
+//! `Running`, a group in which this host is a running member. This file defines its fields.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `start` | creating the node and the state from storage |
+//! | `tick` | what happens on each tick, and what an idle group does instead |
 //! | `receive` | frames and messages from other hosts |
 //! | `propose` | sending commands and read index requests to the leader |
 //! | `ready` | handling the node's Ready |
@@ -18,7 +18,6 @@
 //! | `rejoin` | taking a new Raft node id after being removed and added again while unreachable |
 //! | `snapshots` | saving, restoring and sending the state |
 //! | `damage` | checking the stored snapshot, and replacing an unreadable one |
-//! | `rest` | stopping and resuming the ticks of an idle group |
 //! | `health` | a member's own health, and the leader's view of all members |
 //! | `backlog` | the bound for entries that wait for the state machine |
 //! | `confirmations` | asking the other voters how far they have applied the log |
@@ -47,9 +46,9 @@ mod rejoin;
 mod repairs;
 mod report;
 mod resign;
-mod rest;
 mod snapshots;
 mod start;
+mod tick;
 mod waits;
 
 use std::time::Duration;
@@ -60,7 +59,6 @@ use raftcore_log::GroupStorage;
 use crate::engine::commands::clock::GroupClock;
 use crate::engine::commands::{Calls, Until};
 use crate::engine::context::Context;
-use crate::engine::failure::Failure;
 use crate::engine::formats::command::Kind;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::formats::records::Founders;
@@ -69,6 +67,7 @@ use crate::engine::group::skips::Skips;
 use crate::engine::ids::{Endpoint, GroupTag, HostId, MemberId, Route};
 use crate::engine::machine::Machine;
 use crate::engine::peers::directory::Listing;
+use crate::engine::rules::rest::Rest;
 use crate::engine::snapshots::schedule::Schedule;
 use crate::engine::state::applied::Applied;
 use crate::engine::state::members::Member;
@@ -83,7 +82,6 @@ use paging::Paging;
 use ready::Replication;
 use report::Reported;
 use resign::Resignation;
-use rest::Rest;
 
 pub(crate) struct Running {
     tag: GroupTag,
@@ -159,9 +157,6 @@ struct Timers {
     propose_after: Duration,
     register_after: Duration,
     is_registered: bool,
-    /// If this member has not heard from a leader by this time, it asks the other members whether
-    /// it was removed.
-    query_after: Duration,
 }
 
 impl Running {
@@ -176,29 +171,6 @@ impl Running {
     /// Whether the group has work that can run immediately.
     pub(crate) fn has_work(&self) -> bool {
         self.may_apply() || self.node.has_ready()
-    }
-
-    /// Whether the group needs ticks even without any input.
-    pub(super) fn needs_ticks(&self) -> bool {
-        !self.rest.is_resting
-            || self.calls.needs_ticks()
-            || self.snapshots.is_pending()
-            || !self.timers.is_registered
-            || self.health.needs_ticks()
-            || self.applied.position.index < self.node.hard_state().commit
-    }
-
-    pub(super) fn alarm(&self, is_ticked: bool) -> Option<Duration> {
-        // Calls time out during ticks. A group that is being ticked therefore needs no wake-up for
-        // its calls' deadlines. Any other group needs a wake-up at the earliest deadline, so that
-        // it is ticked again.
-        let first_deadline = if is_ticked { None } else { self.calls.first_deadline() };
-        // `next_probe` and `persist_at` do not always need a wake-up of their own. If the group
-        // gets ticks, a tick sends the heartbeats that are due at `next_probe`. If a job is using
-        // the state machine, `persist_at` is checked when that job finishes.
-        let next_probe = self.rest.next_probe.filter(|_| !is_ticked);
-        let persist = self.work.persist_at.filter(|_| self.machine.is_some());
-        [self.deadline_timer.alarm, persist, first_deadline, next_probe].into_iter().flatten().min()
     }
 
     pub(crate) fn is_leader(&self) -> bool {
@@ -279,54 +251,6 @@ impl Running {
         others.map(|member| (self.route_of(member), member.address.as_deref()))
     }
 
-    pub(super) fn tick(&mut self, context: &mut Context) -> Result<(), Failure> {
-        self.check_own_member(context)?;
-        self.tick_health(context);
-        self.tick_hand_over(context);
-        self.register(context);
-        self.propose_later_entry(context);
-        if self.calls.needs_leader() || self.is_leader() && self.is_handing_over(context) {
-            self.wake(context);
-        }
-        if !self.tick_rest(context)? {
-            self.node.tick()?;
-            self.call_first_election(context)?;
-            self.ask_whether_removed(context);
-            self.compare_skips(context);
-            self.tick_resignation(context)?;
-            self.tick_leader(context);
-        }
-        self.tick_calls(context);
-        let needless = self.publish_again(context);
-        self.release_memory(needless);
-        Ok(())
-    }
-
-    fn call_first_election(&mut self, context: &Context) -> Result<(), Failure> {
-        let Some(ticks) = self.timers.first_election else { return Ok(()) };
-        if self.applied.position.index >= self.node.hard_state().commit && !self.is_muted(context) {
-            self.timers.first_election = ticks.checked_sub(1);
-            if ticks == 0 && self.node.soft_state().leader.is_none() && self.term() <= 1 {
-                self.node.campaign()?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Checks that this host may run this member. A member is one Raft node of one group. The
-    /// member table records which host runs each member. Fails if the table names a different host,
-    /// or if the member was removed.
-    fn check_own_member(&self, context: &mut Context) -> Result<(), Failure> {
-        let (members, opener) = (&self.applied.state.members, context.host());
-        match members.get(self.own) {
-            _ if self.applied.position.index < self.recovered_at => Ok(()),
-            Some(own) if own.host != opener => Err(Failure::WrongHost { owner: own.host, opener }),
-            Some(_) => Ok(context.disk.record_owner(opener)?),
-            None if members.was_removed(self.own) => Err(Failure::Removed),
-            None => Ok(()),
-        }
-    }
-
     /// Whether the Raft node is still in its pause after a restart, during which it sends and
     /// receives no messages. See `Timers::muted_until` for the reason.
     fn is_muted(&mut self, context: &Context) -> bool {
@@ -342,35 +266,6 @@ impl Running {
         self.timers.muted_until.is_some()
     }
 
-    /// Asks the other members whether this member was removed. A removed member gets no heartbeats,
-    /// and may have missed the notice.
-    fn ask_whether_removed(&mut self, context: &mut Context) {
-        let is_led = self.node.soft_state().leader.is_some() && !self.rest.has_missed_heartbeats();
-        if self.is_leader() || is_led || context.now() < self.timers.query_after {
-            return;
-        }
-        self.timers.query_after = context.now() + context.election_timeout();
-        let newer = self.routes.newer.iter().map(|(_, route)| *route);
-        for route in self.others().map(|(route, _)| route).chain(newer) {
-            context.peers.send_to_group(
-                route,
-                self.tag,
-                GroupFrame::MemberQuery { member: self.own },
-            );
-        }
-    }
-
-    /// Frees the cached log entries up to index `needless`, and the buffers that an idle group does
-    /// not need.
-    fn release_memory(&mut self, needless: Index) {
-        self.storage.release_memory(needless);
-        self.calls.proposals.shrink();
-        self.calls.reads.shrink();
-        self.calls.waits.shrink_to_fit();
-        self.to_apply.shrink_to_fit();
-        self.replication.shrink();
-    }
-
     /// Shuts down the Raft node. If this member was removed from the group, the pending calls that
     /// requested its removal succeed.
     pub(super) fn into_parts(
@@ -382,7 +277,7 @@ impl Running {
         self.backlog.clear(context);
         self.send_last_health_report(context);
         self.give_back_pages(context);
-        self.wake_others(context);
+        self.send_to_others(&GroupFrame::Wake, context);
         if is_removed {
             let (own, host) = (self.own, context.host().0.to_le_bytes());
             let answer = Ok(own.0.to_le_bytes().to_vec());

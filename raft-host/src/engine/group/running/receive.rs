@@ -49,7 +49,16 @@ impl Running {
                 self.tell_if_removed(sender.endpoint, member, context);
                 self.on_wake(sender.endpoint, context);
             }
-            GroupFrame::Rest { term, index } => self.on_rest(sender.endpoint, term, index, context),
+            GroupFrame::Rest { term, index } => {
+                if let Some(from) = self.member_at(sender.endpoint) {
+                    self.rest.on_rest(
+                        from,
+                        (term, Index(index)),
+                        self.node.basic_status(),
+                        context,
+                    );
+                }
+            }
             GroupFrame::Skips { history, is_answer } => {
                 self.on_skips(sender.endpoint, (&history, is_answer), context);
             }
@@ -74,6 +83,12 @@ impl Running {
             _ => {}
         }
         Ok(())
+    }
+
+    fn on_wake(&mut self, sender: Endpoint, context: &mut Context) {
+        let Some(from) = self.member_at(sender) else { return };
+        let silence = self.rest.on_wake(from, self.node.soft_state(), context);
+        self.on_silence(silence, context);
     }
 
     /// Whether to trust a notice that this member was removed, sent by a host that uses protocol
@@ -165,12 +180,9 @@ impl Running {
             Body::AppendResponse(_) | Body::HeartbeatResponse { .. } => {
                 self.on_response(from, &message.body, context.now());
             }
-            _ if is_from_leader => {
-                self.timers.query_after = context.now() + context.election_timeout();
-            }
             _ => {}
         }
-        self.wake_for(from, &message.body, context);
+        self.rest.on_message(from, &message.body, self.node.soft_state(), context);
         match &message.body {
             Body::Append(append) => self.health.on_leader_commit(append.commit),
             Body::Heartbeat(heartbeat) => self.health.on_leader_commit(heartbeat.commit),
