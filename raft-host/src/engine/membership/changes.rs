@@ -188,15 +188,6 @@ impl Situation<'_> {
         (facts.health.is_ready() && facts.has_last_step && !member.never_votes)
             .then_some(Step::Change(ConfChangeKind::AddVoter, member.id))
     }
-
-    /// Whether the leader must invite the member's host to join the group. The host's response
-    /// identifies the data folder on which the member will run.
-    pub(crate) fn needs_invitee(&self, member: &Member) -> bool {
-        let is_unbound = member.folder.is_none() && !member.votes_in(self.configuration);
-        (is_unbound || member.may_be_replaced && !(self.facts)(member).is_connected)
-            && member.leaving.is_none()
-            && !self.members.has_predecessor(member)
-    }
 }
 
 #[cfg(test)]

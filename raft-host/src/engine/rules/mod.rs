@@ -4,5 +4,6 @@
 //! A rule cannot reach a member's Raft node or storage, and can only read the host's `Context`. So
 //! it can be read, and changed, without knowing the other rules.
 
+pub(crate) mod invitations;
 pub(crate) mod rest;
 pub(crate) mod view;

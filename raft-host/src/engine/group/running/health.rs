@@ -230,7 +230,7 @@ impl Running {
         if let Some(leadership) = &mut self.leadership
             && self.applied.state.members.get(member).is_some()
         {
-            leadership.emptied.retain(|emptied| *emptied != member);
+            leadership.invitations.on_response(member);
             let contact = leadership.contact_mut(member);
             (contact.answered, contact.missed_heartbeats) = (Some(now), 0);
             if let Body::AppendResponse(AppendResponse { index, rejection: None }) = body {
@@ -314,7 +314,7 @@ impl Running {
     /// Whether the member's host is running, but no longer has the member's data.
     pub(super) fn is_lost(&self, member: &Member, context: &Context) -> bool {
         let (route, directory) = (self.route_of(member), &context.peers.directory);
-        self.is_emptied(member.id)
+        self.leadership.as_ref().is_some_and(|it| it.invitations.is_emptied(member.id))
             || route.folder.is_some()
                 && !directory.is_connected(route)
                 && directory.is_connected(Route { folder: None, ..route })

@@ -2,7 +2,6 @@
 //! steps that `membership::changes` plans. It also computes the time for command timestamps: the
 //! latest time that the clocks of a majority of the voters have reached.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use raftcore::{ConfChange, ConfChangeOutcome, Index, PeerStatus, Status};
@@ -19,7 +18,9 @@ use crate::engine::formats::decision::Decision;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{FolderId, MemberId, Route};
 use crate::engine::membership::changes::{Facts, Situation, Step};
-use crate::engine::rules::view::progress_of;
+use crate::engine::peers::directory::Directory;
+use crate::engine::rules::invitations::{Action, Invitations, is_in_place};
+use crate::engine::rules::view::{GroupView, progress_of};
 use crate::engine::state::members::Member;
 
 /// How long the leader waits for the other voters to respond before it decides on a member's
@@ -36,7 +37,7 @@ pub(super) struct Leadership {
     pub(super) contacts: Vec<(MemberId, Contact)>,
     /// Whether the leader should check if the next step of a membership change is due. `last_step`
     /// is the log index of the last step that the leader appended.
-    pub(super) should_plan: bool,
+    should_plan: bool,
     last_step: Index,
     /// The index of the latest applied entry that requested or made a membership change, or began
     /// this term. A member that has stored this entry must have been alive after the entry was
@@ -46,12 +47,7 @@ pub(super) struct Leadership {
     /// The member whose removal is first in the queue of pending removals, and the time since which
     /// it has been first.
     removal: Option<(MemberId, Duration)>,
-    /// The invited members whose hosts have accepted the invitation to join, each with the id of
-    /// that host's data folder.
-    pub(super) invitees: BTreeMap<MemberId, FolderId>,
-    /// Members whose host still runs on the same data folder, but has deleted the group's data from
-    /// it.
-    pub(super) emptied: Vec<MemberId>,
+    pub(super) invitations: Invitations,
     pub(super) hand_over: HandOver,
     /// The cached time on which a majority of the voters' clocks agree. It is stored as an offset
     /// from this host's monotonic clock.
@@ -110,7 +106,33 @@ impl Running {
         let agreed_offset = self.agreed_offset(context);
         let Some(leadership) = &mut self.leadership else { return };
         (leadership.should_plan, leadership.agreed_offset) = (true, agreed_offset);
-        self.invite(context);
+        let lacks_place =
+            |it: &Member| it.id != self.own && !is_in_place(it, &context.peers.directory);
+        // Send no invitations until this leader has caught up with its log, because its member
+        // table may be stale until then. A stale table may not record the data folder of an
+        // existing voter. The leader would mistake that voter for a joining host.
+        if self.applied.state.members.iter().any(lacks_place) && self.leading_term() > 0 {
+            self.with_invitations(context, Invitations::tick);
+        }
+    }
+
+    /// On the leader: passes an event to the rule for invitations, and does what the rule returns.
+    pub(super) fn with_invitations<A: IntoIterator<Item = Action>>(
+        &mut self,
+        context: &mut Context,
+        decide: impl FnOnce(&mut Invitations, &GroupView<'_>, &Directory) -> A,
+    ) {
+        let group = self.view(&self.applied, context);
+        let Some(leadership) = &mut self.leadership else { return };
+        for action in decide(&mut leadership.invitations, &group, &context.peers.directory) {
+            match action {
+                Action::Invite(to, member) => {
+                    context.peers.send_to_group(to, self.tag, GroupFrame::Invite { member });
+                }
+                Action::Plan => leadership.should_plan = true,
+                Action::Warn(reason) => context.warn(self.tag.group, reason),
+            }
+        }
     }
 
     /// Executes the next step of a membership change, if one may be due.
@@ -153,11 +175,10 @@ impl Running {
         let first = members.leaving().first().map(|member| member.id);
         let since = leadership.removal.filter(|(member, _)| Some(*member) == first);
         leadership.removal = since.or(first.map(|member| (member, now)));
-        leadership.invitees.retain(|member, _| {
-            members.get(*member).is_some_and(|it| it.folder.is_none() || it.may_be_replaced)
-        });
+        leadership.invitations.forget_placed(members);
     }
 
+    /// On the leader: plans the next step of a membership change with the planner `decide`.
     pub(super) fn with_situation<T>(
         &self,
         status: &Status,
@@ -213,14 +234,9 @@ impl Running {
         };
         let (route, directory) = (self.route_of(member), &context.peers.directory);
         let link = directory.link(route).filter(|_| route.folder.is_some());
-        let is_emptied = self.is_emptied(member.id);
-        let is_connected = !is_emptied && link.is_some_and(|link| link.connection.is_some());
+        let is_connected = leadership.invitations.is_connected(member.id, route, directory);
         let has_last_step =
             |peer: &PeerStatus| peer.progress.match_index() >= leadership.checkpoint;
-        let is_offered = |folder: &FolderId| {
-            directory.is_connected(Route { host: member.host, folder: Some(*folder) })
-        };
-        let invitee = leadership.invitees.get(&member.id).copied();
         Facts {
             health,
             has_last_step: is_connected
@@ -228,7 +244,7 @@ impl Running {
                 && progress_of(status, member.id).is_some_and(has_last_step),
             is_connected,
             supports: link.map(|link| (link.folder, link.version)),
-            invitee: invitee.or(route.folder.filter(|_| is_emptied)).filter(is_offered),
+            invitee: leadership.invitations.offered_folder(member.id, route, directory),
         }
     }
 

@@ -11,10 +11,9 @@
 //! | `paging` | committed entries that wait for memory |
 //! | `apply` | applying committed entries |
 //! | `deadline_timer` | the timer that a state machine can set |
-//! | `lead` | how the leader changes the membership and timestamps commands |
+//! | `lead` | how the leader invites hosts, changes the membership and timestamps commands |
 //! | `hand_over` | when a leader transfers leadership, and to whom |
 //! | `resign` | ending the term when the application's leader-only task has stopped |
-//! | `invitations` | inviting hosts that are new or have lost their data to join the group |
 //! | `rejoin` | taking a new Raft node id after being removed and added again while unreachable |
 //! | `snapshots` | saving, restoring and sending the state |
 //! | `damage` | checking the stored snapshot, and replacing an unreadable one |
@@ -34,7 +33,6 @@ mod damage;
 mod deadline_timer;
 mod hand_over;
 mod health;
-mod invitations;
 mod lead;
 mod log;
 mod machine;

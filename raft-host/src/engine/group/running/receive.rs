@@ -42,9 +42,14 @@ impl Running {
                 self.timers.propose_after = context.now() + context.tick();
             }
             GroupFrame::InviteAnswer { member, refusal } => {
-                self.on_invite_answer(sender.endpoint, member, refusal, context);
+                self.with_invitations(context, |invitations, group, _| {
+                    invitations.on_answer(sender.endpoint, member, refusal, group)
+                });
             }
-            GroupFrame::Left { member } => self.on_left(sender.endpoint, member, context),
+            GroupFrame::Left { member } => self
+                .with_invitations(context, |invitations, group, _| {
+                    invitations.on_left(sender.endpoint, member, group)
+                }),
             GroupFrame::MemberQuery { member } => {
                 self.tell_if_removed(sender.endpoint, member, context);
                 self.on_wake(sender.endpoint, context);

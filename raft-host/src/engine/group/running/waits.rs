@@ -7,6 +7,7 @@ use crate::engine::commands::{Until, Wait};
 use crate::engine::context::Context;
 use crate::engine::formats::Version;
 use crate::engine::ids::{MemberId, Route};
+use crate::engine::rules::invitations::cure_for_lost;
 use crate::engine::state::applied::Applied;
 use crate::engine::state::members::Member;
 use crate::types::error::{Error, ErrorKind};
@@ -159,15 +160,6 @@ impl Running {
         lost > 0 && 2 * lost >= configuration.voters().len()
     }
 
-    /// The advice that an error message gives for a member that has lost its data folder.
-    pub(super) fn cure_for_lost(&self) -> &'static str {
-        if self.applied.state.version < Version::TWO {
-            "remove it, then add it again with add_member"
-        } else {
-            "add it again with add_member"
-        }
-    }
-
     /// Fails each timed-out call that waits for a member to become a voter, if that member has lost
     /// its data. The call gets an error that names the cause and the remedy, in place of the
     /// generic timeout error.
@@ -183,7 +175,7 @@ impl Running {
             if deadline <= context.now() && members.staying(host).is_some_and(is_lost) {
                 let reason = format!(
                     "host {host} is running, but no longer has the group's data: {}",
-                    self.cure_for_lost()
+                    cure_for_lost(self.applied.state.version)
                 );
                 context.out.answer(caller, Err(Error::new(ErrorKind::OutcomeUnknown, reason)));
                 self.calls.waits.remove(place);

@@ -1,0 +1,160 @@
+//! Invitations: the leader asks a host to join the group, and to name the data folder on which the
+//! member will run. The leader invites the hosts of new members, and the hosts of members that have
+//! lost their data folder.
+
+use std::collections::BTreeMap;
+
+use super::view::GroupView;
+use crate::engine::formats::Version;
+use crate::engine::ids::{Endpoint, FolderId, MemberId, Route};
+use crate::engine::peers::directory::Directory;
+use crate::engine::state::members::{Member, Members};
+use crate::types::status::Health;
+
+/// A leader's knowledge of the hosts that may join. It ends with the leader's term.
+#[derive(Default)]
+pub(crate) struct Invitations {
+    /// The invited members whose hosts have accepted the invitation to join, each with the id of
+    /// that host's data folder.
+    accepted: BTreeMap<MemberId, FolderId>,
+    /// Members whose host still runs on the same data folder, but has deleted the group's data from
+    /// it.
+    emptied: Vec<MemberId>,
+}
+
+pub(crate) enum Action {
+    /// Invite the host at this endpoint to join as this member.
+    Invite(Endpoint, MemberId),
+    /// Check whether the next step of a membership change is due.
+    Plan,
+    Warn(String),
+}
+
+/// Whether the member needs no invitation, because its host is connected on its data folder.
+pub(crate) fn is_in_place(member: &Member, directory: &Directory) -> bool {
+    member.folder.is_some() && directory.is_connected(member.route())
+}
+
+/// The advice that a message gives for a member that has lost its data folder.
+pub(crate) fn cure_for_lost(version: Version) -> &'static str {
+    if version < Version::TWO {
+        "remove it, then add it again with add_member"
+    } else {
+        "add it again with add_member"
+    }
+}
+
+impl Invitations {
+    /// Invites hosts to join the group, and asks each one which data folder it will use. The host
+    /// of a new member gets an invitation. So does a host that has lost its data folder, once
+    /// `add_member` is called for it again. A new member on that host then replaces the old one.
+    /// Until that call, this method only warns about the lost folder.
+    pub(crate) fn tick(&mut self, group: &GroupView<'_>, directory: &Directory) -> Vec<Action> {
+        let state = &group.applied.state;
+        let staying = group.members.iter().filter(|it| !it.is_own && it.member.leaving.is_none());
+        let actions = staying.filter_map(|view| {
+            let member = view.member;
+            let host = member.host;
+            let link = directory.joining_link(member.route(), member.address.as_deref())?;
+            let is_new = member.folder.is_none() && !view.is_voter;
+            let is_replaced =
+                member.may_be_replaced && !self.is_connected(member.id, view.route, directory);
+            if !is_new && !is_replaced || state.members.has_predecessor(member) {
+                let cure = cure_for_lost(state.version);
+                (view.health == Health::Lost).then(|| {
+                    Action::Warn(format!(
+                        "host {host} runs on another folder than the group has recorded for it, \
+                         and does not count as a member. If its disk was lost, {cure}"
+                    ))
+                })
+            } else if link.version >= Version::TWO {
+                Some(Action::Invite(Endpoint { host, folder: link.folder }, member.id))
+            } else if state.version >= Version::TWO {
+                Some(Action::Warn(format!(
+                    "host {host} cannot join: its raftcore release is too old for the group's \
+                     format version. Upgrade that host"
+                )))
+            } else {
+                // The group must know which data folder a new member uses before it adds that
+                // member. Normally the host names the folder when it accepts the leader's
+                // invitation to join. Protocol version 1 has no invitations. So assume that the
+                // host accepts, and take the folder id from its connection.
+                self.accepted.insert(member.id, link.folder);
+                None
+            }
+        });
+        actions.collect()
+    }
+
+    pub(crate) fn on_answer(
+        &mut self,
+        sender: Endpoint,
+        id: MemberId,
+        refusal: Option<String>,
+        group: &GroupView<'_>,
+    ) -> Option<Action> {
+        group.applied.state.members.get(id).filter(|member| member.host == sender.host)?;
+        if let Some(reason) = refusal {
+            self.accepted.remove(&id);
+            return Some(Action::Warn(format!("host {} cannot join: {reason}", sender.host)));
+        }
+        self.accepted.insert(id, sender.folder);
+        Some(Action::Plan)
+    }
+
+    /// Handles a notice from host `sender` that its data folder has lost the data of member `id`.
+    /// If `id` is zero, the member is looked up by the sender's host and data folder.
+    pub(crate) fn on_left(
+        &mut self,
+        sender: Endpoint,
+        id: MemberId,
+        group: &GroupView<'_>,
+    ) -> Option<Action> {
+        let mut at_sender = group.members.iter().filter(|it| it.route.leads_to(sender));
+        let member = at_sender.find(|it| id.0 == 0 || it.member.id == id)?.member;
+        if member.leaving.is_some() {
+            return None;
+        }
+        if !self.is_emptied(member.id) {
+            self.emptied.push(member.id);
+        }
+        Some(Action::Warn(format!(
+            "host {} no longer has the group's data, and does not count as a member: add it again \
+             with add_member",
+            sender.host
+        )))
+    }
+
+    /// Called when a member responds to a Raft message, which shows that it has its data.
+    pub(crate) fn on_response(&mut self, member: MemberId) {
+        self.emptied.retain(|emptied| *emptied != member);
+    }
+
+    /// Forgets the accepted invitations of the members that need no data folder any more.
+    pub(crate) fn forget_placed(&mut self, members: &Members) {
+        self.accepted.retain(|member, _| {
+            members.get(*member).is_some_and(|it| it.folder.is_none() || it.may_be_replaced)
+        });
+    }
+
+    pub(crate) fn is_emptied(&self, member: MemberId) -> bool {
+        self.emptied.contains(&member)
+    }
+
+    /// Whether the member's host is connected, and still has the member's data.
+    pub(crate) fn is_connected(&self, id: MemberId, route: Route, directory: &Directory) -> bool {
+        !self.is_emptied(id) && route.folder.is_some() && directory.is_connected(route)
+    }
+
+    /// The data folder on which the member's host offers to join, if the host is connected on it.
+    pub(crate) fn offered_folder(
+        &self,
+        id: MemberId,
+        route: Route,
+        directory: &Directory,
+    ) -> Option<FolderId> {
+        let accepted = self.accepted.get(&id).copied();
+        let folder = accepted.or(route.folder.filter(|_| self.is_emptied(id)));
+        folder.filter(|_| directory.is_connected(Route { folder, ..route }))
+    }
+}
