@@ -10,7 +10,7 @@ use raftcore::Storage;
 use super::founder::Founder;
 use super::pending_member::PendingMember;
 use super::{Ended, Group, Phase};
-use crate::engine::commands::{Calls, Until, Wait};
+use crate::engine::commands::Calls;
 use crate::engine::context::Context;
 use crate::engine::disk::open_group;
 use crate::engine::failure::Failure;
@@ -19,6 +19,7 @@ use crate::engine::formats::records::GroupRecords;
 use crate::engine::ids::{Caller, GroupId};
 use crate::engine::jobs::Work;
 use crate::engine::machine::{Machine, Task, Versions};
+use crate::engine::rules::waits::{Until, Wait};
 use crate::types::options::FirstStart;
 use crate::types::state_machine::StateMachine;
 
@@ -129,8 +130,6 @@ impl Group {
 
     /// Removes and returns the caller that is waiting for the group to open, if there is one.
     pub(super) fn take_opener(&mut self) -> Option<Caller> {
-        let waits = &mut self.phase.calls().ok()?.waits;
-        let place = waits.iter().position(|wait| wait.until == Until::Restored)?;
-        Some(waits.remove(place).caller)
+        self.phase.calls().ok()?.waits.take_opener()
     }
 }

@@ -6,14 +6,16 @@ use std::time::Duration;
 
 use super::Engine;
 use crate::engine::backups::source::{BackupSlot, Source};
+use crate::engine::commands::Calls;
 use crate::engine::commands::proposals::Proposal;
-use crate::engine::commands::{Calls, Until, Wait};
 use crate::engine::environment::{Ask, Environment, Operation, OperationKind, Request};
 use crate::engine::formats::command::{self, Kind, RequestHeader};
 use crate::engine::formats::records::HOST_GROUP;
 use crate::engine::group::{Group, Purpose, Running};
 use crate::engine::ids::{CallId, Caller, GroupId, HostId};
 use crate::engine::machine::read::{Query, Reader};
+use crate::engine::rules::replies::Confirmation;
+use crate::engine::rules::waits::{Until, Wait};
 use crate::types::error::{Error, ErrorKind};
 use crate::types::state_machine::StateMachine;
 
@@ -124,7 +126,8 @@ impl Engine {
             OperationKind::WaitUntilVoter(host) => self.wait(call, Until::Votes(HostId(host))),
             OperationKind::HandOver => self.wait(call, Until::AnotherLeads),
             OperationKind::WaitUntilSafeToStop => {
-                self.wait(call, Until::OthersHave(indexes().0, self.context.now()))
+                let wanted = Confirmation { applied: indexes().0, asked: self.context.now() };
+                self.wait(call, Until::OthersHave(wanted))
             }
             OperationKind::Snapshot => self.wait(call, Until::Saved(indexes().1)),
             OperationKind::Upgrade => self.inquire(call, Purpose::Upgrade),
@@ -249,7 +252,7 @@ impl Engine {
     ) -> Result<(), Error> {
         let wait = Wait { caller, deadline, until };
         let is_running = self.groups.get(id).and_then(Group::running).is_some();
-        let calls = self.calls_with_place(id, |calls| calls.waits.len())?;
+        let calls = self.calls_with_place(id, |calls| calls.waits.iter().len())?;
         let mut result = Ok(());
         match until {
             _ if is_running => self.with_running(id, |group, context| {

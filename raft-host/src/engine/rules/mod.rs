@@ -5,5 +5,7 @@
 //! it can be read, and changed, without knowing the other rules.
 
 pub(crate) mod invitations;
+pub(crate) mod replies;
 pub(crate) mod rest;
 pub(crate) mod view;
+pub(crate) mod waits;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use raftcore::{Index, PeerStatus, Status};
 
-use crate::engine::ids::{MemberId, Route};
+use crate::engine::ids::{HostId, MemberId, Route};
 use crate::engine::state::applied::Applied;
 use crate::engine::state::members::Member;
 use crate::types::status::Health;
@@ -29,6 +29,11 @@ pub(crate) struct MemberView<'a> {
 }
 
 impl GroupView<'_> {
+    /// The member that runs on `host` and has no pending removal, if any.
+    pub(crate) fn staying(&self, host: HostId) -> Option<&MemberView<'_>> {
+        self.members.iter().find(|it| it.member.host == host && it.member.leaving.is_none())
+    }
+
     /// Whether the voters that satisfy `counts` are a majority.
     pub(crate) fn is_majority(&self, counts: impl Fn(&MemberView<'_>) -> bool) -> bool {
         let voters = self.members.iter().filter(|it| it.is_voter && counts(it));

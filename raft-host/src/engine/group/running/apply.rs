@@ -9,7 +9,6 @@ use raftcore::{Entry, Index};
 use super::Running;
 use crate::engine::commands::proposals::Proposal;
 use crate::engine::commands::window::Sample;
-use crate::engine::commands::{Until, Wait};
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
@@ -19,6 +18,7 @@ use crate::engine::formats::entry::Contents;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::MemberId;
 use crate::engine::machine::apply::Application;
+use crate::engine::rules::waits::{Until, Wait};
 use crate::types::codec::Take;
 use crate::types::error::{Answer, Error, ErrorKind};
 
@@ -154,10 +154,8 @@ impl Running {
             // encode the state more exactly.
             Decision::RaiseVersion(_) if self.snapshots.has_any() => self.snapshots.request(),
             Decision::RefuseRemoval { member, reason } => {
-                let refusal = || Err(Error::rejected(reason.clone().into_bytes()));
-                self.calls.finish_waits(&mut context.out, |until| {
-                    (until == Until::Removed(member)).then(refusal)
-                });
+                let refusal = Err(Error::rejected(reason.into_bytes()));
+                self.calls.waits.answer(Until::Removed(member), &refusal, &mut context.out);
             }
             _ => {}
         }

@@ -9,10 +9,11 @@ use raftcore::{Index, PeerStatus};
 
 use super::Running;
 use super::health::reports_health;
-use crate::engine::commands::Until;
 use crate::engine::context::Context;
 use crate::engine::ids::{MemberId, mix};
+use crate::engine::rules::replies::Confirmation;
 use crate::engine::rules::view::progress_of;
+use crate::engine::rules::waits::Until;
 use crate::engine::state::members::Member;
 use crate::types::status::Health;
 
@@ -44,7 +45,7 @@ impl Running {
     pub(super) fn must_hand_over(&self, context: &Context) -> bool {
         self.is_closing
             || context.is_closing
-            || self.calls.waits.iter().any(|wait| wait.until == Until::AnotherLeads)
+            || self.calls.waits.any(|until| until == Until::AnotherLeads)
     }
 
     /// Whether a leadership transfer is wanted. While this is true, the group must keep ticking
@@ -53,7 +54,7 @@ impl Running {
         let is_planned = |it: &HandOver| it.offer.is_some() || it.better_since.is_some();
         self.must_hand_over(context)
             || self.has_resigned()
-            || self.calls.waits.iter().any(|wait| matches!(wait.until, Until::Leads(_)))
+            || self.calls.waits.any(|until| matches!(until, Until::Leads(_)))
             || self.leadership.as_ref().is_some_and(|leadership| is_planned(&leadership.hand_over))
     }
 
@@ -159,12 +160,13 @@ impl Running {
         context: &mut Context,
     ) -> Vec<MemberId> {
         let lately = context.now().saturating_sub(context.election_timeout());
+        let wanted = Confirmation { applied: index, asked: lately };
         let has_applied = |voter: &&Member| {
             if reports_health(self.route_of(voter), context) {
                 return self.observe(voter, context).health_report.applied >= index;
             }
             self.ask_for_confirmation(voter, context);
-            self.has_confirmed(voter, (index, lately), context)
+            self.confirmations.confirms(self.route_of(voter), wanted, &context.peers.directory)
         };
         voters.into_iter().filter(has_applied).map(|voter| voter.id).collect()
     }

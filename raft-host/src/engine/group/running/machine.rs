@@ -8,12 +8,12 @@ use raftcore_log::GroupStorage;
 
 use super::Running;
 use super::after_crash::Replaying;
-use crate::engine::commands::Until;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::jobs::Work;
 use crate::engine::machine::apply::Application;
 use crate::engine::machine::{Machine, Output, Task, Versions};
+use crate::engine::rules::waits::Until;
 
 #[derive(Default)]
 pub(super) struct MachineWork {
@@ -167,9 +167,7 @@ impl Running {
                 self.work.is_restoring = false;
                 context.restores.end(self.tag.group);
                 context.publish(self.status(context));
-                self.calls.finish_waits(&mut context.out, |until| {
-                    (until == Until::Restored).then(|| Ok(Vec::new()))
-                });
+                self.calls.waits.answer(Until::Restored, &Ok(Vec::new()), &mut context.out);
             }
         }
         self.use_machine(context)

@@ -19,16 +19,15 @@
 //! | `damage` | checking the stored snapshot, and replacing an unreadable one |
 //! | `health` | a member's own health, and the leader's view of all members |
 //! | `backlog` | the bound for entries that wait for the state machine |
-//! | `confirmations` | asking the other voters how far they have applied the log |
 //! | `repairs` | upgrading the state machine, comparing states and skipping failing commands |
 //! | `after_crash` | finding out after a crash whether a command caused it |
 //! | `report` | status and events |
-//! | `waits` | calls that wait for a condition of the group |
+//! | `calls` | calls that wait for a condition of the group, and the timeouts of all calls |
 
 mod after_crash;
 mod apply;
 mod backlog;
-mod confirmations;
+mod calls;
 mod damage;
 mod deadline_timer;
 mod hand_over;
@@ -47,15 +46,14 @@ mod resign;
 mod snapshots;
 mod start;
 mod tick;
-mod waits;
 
 use std::time::Duration;
 
 use raftcore::{Index, Node, RoleKind, StorageApply};
 use raftcore_log::GroupStorage;
 
+use crate::engine::commands::Calls;
 use crate::engine::commands::clock::GroupClock;
-use crate::engine::commands::{Calls, Until};
 use crate::engine::context::Context;
 use crate::engine::formats::command::Kind;
 use crate::engine::formats::frame::GroupFrame;
@@ -65,12 +63,13 @@ use crate::engine::group::skips::Skips;
 use crate::engine::ids::{Endpoint, GroupTag, HostId, MemberId, Route};
 use crate::engine::machine::Machine;
 use crate::engine::peers::directory::Listing;
+use crate::engine::rules::replies::{Confirmation, Replies};
 use crate::engine::rules::rest::Rest;
+use crate::engine::rules::waits::Until;
 use crate::engine::snapshots::schedule::Schedule;
 use crate::engine::state::applied::Applied;
 use crate::engine::state::members::Member;
 use backlog::Backlog;
-use confirmations::Confirmation;
 use deadline_timer::DeadlineTimer;
 use health::OwnHealth;
 use lead::Leadership;
@@ -111,7 +110,7 @@ pub(crate) struct Running {
     rest: Rest,
     health: OwnHealth,
     backlog: Backlog,
-    confirmations: Vec<Confirmation>,
+    confirmations: Replies<Confirmation>,
     reported: Reported,
     skips: Skips,
     /// The number of the command on which the state machine failed before this member was
@@ -281,9 +280,7 @@ impl Running {
             let answer = Ok(own.0.to_le_bytes().to_vec());
             let Self { calls, .. } = &mut self;
             calls.proposals.answer_in_flight(Kind::RemoveMember, &host, &answer, &mut context.out);
-            calls.finish_waits(&mut context.out, |until| {
-                (until == Until::Removed(own)).then(|| answer.clone())
-            });
+            calls.waits.answer(Until::Removed(own), &answer, &mut context.out);
         }
         (self.calls, self.machine)
     }

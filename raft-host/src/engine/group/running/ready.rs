@@ -5,12 +5,12 @@ use raftcore::{Body, Entry, Membership, Message, Ready, Reply, StorageError};
 
 use super::Running;
 use crate::engine::buffers::move_all;
-use crate::engine::commands::Until;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::ids::{MemberId, Route};
 use crate::engine::jobs::Work;
 use crate::engine::peers::MAX_UNSENT_BEFORE_ENTRIES;
+use crate::engine::rules::waits::Until;
 
 /// Unfinished work from `Ready` values that were already taken from the Raft node.
 #[derive(Default)]
@@ -199,7 +199,7 @@ impl Running {
                 Reply::Local(response) => self.node.storage_response(response)?,
             }
         }
-        if self.calls.waits.iter().any(|wait| matches!(wait.until, Until::Saved(_))) {
+        if self.calls.waits.any(|until| matches!(until, Until::Saved(_))) {
             self.finish_waits(context);
         }
         Ok(())

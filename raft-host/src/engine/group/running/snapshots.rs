@@ -7,13 +7,13 @@ use raftcore::{Body, Index, Message, NodeId, Snapshot, SnapshotStatus, Storage, 
 use raftcore_log::SnapshotReader;
 
 use super::Running;
-use crate::engine::commands::Until;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
 use crate::engine::ids::Route;
 use crate::engine::jobs::Work;
 use crate::engine::machine::{Save, Saved, Task};
+use crate::engine::rules::waits::Until;
 use crate::engine::snapshots::budget::Candidate;
 use crate::engine::snapshots::header::{self, Mark, Owner};
 use crate::engine::snapshots::outgoing::{Order, Stream};
@@ -192,8 +192,8 @@ impl Running {
                 self.snapshots.on_failed(context.now() + retry_pause(context));
                 let reason = format!("no snapshot was made: {failure}");
                 let error = Error::new(ErrorKind::NotAccepted, &*reason);
-                self.calls.finish_waits(&mut context.out, |until| {
-                    matches!(until, Until::Saved(_)).then(|| Err(error.clone()))
+                self.calls.waits.finish(&mut context.out, |wait| {
+                    matches!(wait.until, Until::Saved(_)).then(|| Err(error.clone()))
                 });
                 context.warn(group, reason);
             }

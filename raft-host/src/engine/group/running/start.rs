@@ -21,6 +21,7 @@ use crate::engine::group::started_answer;
 use crate::engine::ids::{Endpoint, FolderId, GroupId, GroupTag};
 use crate::engine::machine::Machine;
 use crate::engine::peers::directory::Listing;
+use crate::engine::rules::replies::Replies;
 use crate::engine::snapshots::header::{Mark, Owner};
 
 /// After a restart, a member sends and receives no Raft messages for up to this many election
@@ -142,7 +143,7 @@ impl Running {
             rest: Default::default(),
             health: Default::default(),
             backlog: Default::default(),
-            confirmations: Vec::new(),
+            confirmations: Replies::NONE,
             reported: Default::default(),
             skips: Skips::new(skipped),
             failed: failed.map(|failed| failed.command),

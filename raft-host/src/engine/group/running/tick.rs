@@ -173,7 +173,7 @@ impl Running {
         self.storage.release_memory(needless);
         self.calls.proposals.shrink();
         self.calls.reads.shrink();
-        self.calls.waits.shrink_to_fit();
+        self.calls.waits.shrink();
         self.to_apply.shrink_to_fit();
         self.replication.shrink();
     }

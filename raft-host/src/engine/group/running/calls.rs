@@ -1,56 +1,27 @@
-//! Calls that wait for a condition of the group, and the timeouts of all calls.
+//! Starts and completes the calls that wait for a condition, as `rules::waits` decides. Also times
+//! out all calls, and explains why.
+
+use std::time::Duration;
 
 use raftcore::Index;
 
 use super::Running;
-use crate::engine::commands::{Until, Wait};
 use crate::engine::context::Context;
-use crate::engine::formats::Version;
-use crate::engine::ids::{MemberId, Route};
-use crate::engine::rules::invitations::cure_for_lost;
+use crate::engine::formats::frame::GroupFrame;
+use crate::engine::ids::{Endpoint, MemberId, Route};
+use crate::engine::rules::replies::Confirmation;
+use crate::engine::rules::waits::{Facts, Until, Wait};
 use crate::engine::state::applied::Applied;
 use crate::engine::state::members::Member;
 use crate::types::error::{Error, ErrorKind};
-
-fn number(number: u64) -> Result<Vec<u8>, Error> {
-    Ok(number.to_le_bytes().to_vec())
-}
 
 impl Running {
     /// Starts a call that waits for a condition of the group.
     ///
     /// # Errors
     /// Fails at once if the group's current members rule out the awaited condition, `wait.until`.
-    /// For example, the call waits for another member to lead, but this member is the only voter.
     pub(crate) fn wait(&mut self, wait: Wait, context: &mut Context) -> Result<(), Error> {
-        if let Until::Leads(host) = wait.until {
-            let refuse =
-                |reason| Error::new(ErrorKind::NotAccepted, format!("host {host} {reason}"));
-            let member = self
-                .applied
-                .state
-                .members
-                .staying(host)
-                .ok_or_else(|| refuse("is not a member"))?;
-            if member.never_votes {
-                return Err(refuse("is a learner: call add_member to make it a voter"));
-            }
-            if !member.votes_in(&self.applied.configuration) {
-                return Err(refuse("does not vote yet"));
-            }
-        }
-        let voters = self.applied.configuration.voters().len();
-        let others = self.voters().filter(|voter| voter.id != self.own).count();
-        let refusal = match wait.until {
-            Until::AnotherLeads if others == 0 && voters > 0 => {
-                Some("this member is the only voter")
-            }
-            Until::OthersHave(..) if others <= voters / 2 && voters > 0 => {
-                Some("the other voters are too few to be a majority: add another voter first")
-            }
-            _ => None,
-        };
-        if let Some(reason) = refusal {
+        if let Some(reason) = wait.until.refusal(&self.view(&self.applied, context)) {
             return Err(Error::new(ErrorKind::NotAccepted, reason));
         }
         match wait.until {
@@ -86,7 +57,7 @@ impl Running {
     fn pursue_waits(&mut self, context: &mut Context) {
         self.finish_waits(context);
         self.ask_for_transfer(context);
-        if self.calls.waits.iter().any(|wait| matches!(wait.until, Until::OthersHave(..))) {
+        if self.calls.waits.any(|until| matches!(until, Until::OthersHave(_))) {
             let others = self.voters().filter(|voter| voter.id != self.own);
             others.for_each(|voter| self.ask_for_confirmation(voter, context));
         }
@@ -95,10 +66,7 @@ impl Running {
     /// Repeats the latest request for a leadership transfer on each tick. One request is not
     /// enough: the leader may not be known yet, and it aborts a transfer after an election timeout.
     fn ask_for_transfer(&mut self, context: &Context) {
-        let latest = self.calls.waits.iter().rev().find_map(|wait| match wait.until {
-            Until::Leads(host) => self.applied.state.members.staying(host).map(|member| member.id),
-            _ => None,
-        });
+        let latest = self.calls.waits.wanted_leader(&self.applied.state.members);
         let target =
             latest.filter(|target| !self.is_leader() || self.may_transfer_to(*target, context));
         if let Some(target) = target.and_then(MemberId::node) {
@@ -111,44 +79,39 @@ impl Running {
         if self.calls.waits.is_empty() {
             return;
         }
-        let lost = self.applied.state.members.iter().filter(|member| self.is_lost(member, context));
-        let lost: Vec<MemberId> = lost.map(|member| member.id).collect();
-        let (leader, applied) = (self.leader().map(|leader| leader.host), &self.applied);
-        let members = &applied.state.members;
-        let votes = |member: &Member| {
-            let is_settled = member.is_settled_voter || applied.state.version < Version::TWO;
-            is_settled
-                && member.votes_in(&applied.configuration)
-                && !member.may_be_replaced
-                && !lost.contains(&member.id)
+        let facts = Facts {
+            now: context.now(),
+            group: self.view(&self.applied, context),
+            directory: &context.peers.directory,
+            confirmations: &self.confirmations,
+            snapshots: &self.snapshots,
+            is_synced: !context.disk.needs_sync(),
+            leader: self.leader().map(|leader| leader.host),
+            is_leader: self.is_leader(),
+            watched_term: self.watched_term(),
         };
-        let leading_term = self.watched_term();
-        let have_others = |awaited| self.is_majority(|it| self.has_confirmed(it, awaited, context));
-        let answer = |until| match until {
-            Until::Restored => None,
-            Until::AnotherLeads => (leader.is_some() && !self.is_leader()).then(|| Ok(Vec::new())),
-            Until::LeadershipChanges(known) => {
-                (known != leading_term).then(|| number(leading_term))
-            }
-            Until::OthersHave(index, since) => have_others((index, since)).then(|| Ok(Vec::new())),
-            Until::Saved(index) => (self.snapshots.has_intact(index) && !context.disk.needs_sync())
-                .then(|| number(self.snapshots.last_command.unwrap_or(applied.state.commands))),
-            Until::Leads(host) => (leader == Some(host)).then(|| Ok(Vec::new())),
-            Until::Votes(host) => members.staying(host).is_some_and(votes).then(|| Ok(Vec::new())),
-            Until::Removed(id) => match members.get(id) {
-                None => Some(number(id.0)),
-                Some(member) if member.leaving.is_some() => None,
-                // The member still exists and is not leaving, so the leader has refused to remove
-                // it. The leader's reason is in a log entry. This host cannot report that reason,
-                // because it caught up from a snapshot and never saw the entry.
-                Some(_) => {
-                    Some(Err(Error::rejected(b"the leader has refused the removal".to_vec())))
-                }
-            },
-        };
-        let answers: Vec<_> = self.calls.waits.iter().map(|wait| answer(wait.until)).collect();
-        let mut answers = answers.into_iter();
-        self.calls.finish_waits(&mut context.out, |_| answers.next().flatten());
+        self.calls.waits.finish(&mut context.out, |wait| wait.outcome(&facts));
+    }
+
+    pub(super) fn ask_for_confirmation(&self, voter: &Member, context: &mut Context) {
+        let query = GroupFrame::AppliedQuery { asked: context.now().as_nanos() as u64 };
+        context.peers.send_to_group(self.route_of(voter), self.tag, query);
+    }
+
+    /// Responds to an `AppliedQuery` with this member's applied index. Does not respond if this
+    /// member is shutting down or is not ready, for example because it lags or its disk is full.
+    pub(super) fn on_applied_query(&self, sender: Endpoint, asked: u64, context: &mut Context) {
+        if !self.is_closing && !context.is_closing && self.own_health(context).is_ready() {
+            let index = self.applied.position.index.0;
+            context.peers.send_to_group(sender, self.tag, GroupFrame::Applied { asked, index });
+        }
+    }
+
+    pub(super) fn on_confirmation(&mut self, sender: Endpoint, asked: u64, index: u64) {
+        if self.member_at(sender).is_some() {
+            let asked = Duration::from_nanos(asked);
+            self.confirmations.on_reply(sender, Confirmation { applied: Index(index), asked });
+        }
     }
 
     /// Whether so many voters have lost their data folders that the remaining voters are not a
@@ -158,29 +121,6 @@ impl Running {
         let voters = state.members.iter().filter(|member| member.votes_in(configuration));
         let lost = voters.filter(|member| self.is_lost(member, context)).count();
         lost > 0 && 2 * lost >= configuration.voters().len()
-    }
-
-    /// Fails each timed-out call that waits for a member to become a voter, if that member has lost
-    /// its data. The call gets an error that names the cause and the remedy, in place of the
-    /// generic timeout error.
-    fn expire_waits_for_lost(&mut self, context: &mut Context) {
-        let members = &self.applied.state.members;
-        for place in (0..self.calls.waits.len()).rev() {
-            let Wait { caller, deadline, until: Until::Votes(host) } = self.calls.waits[place]
-            else {
-                continue;
-            };
-            let is_lost =
-                |member: &Member| self.is_lost(member, context) && !member.may_be_replaced;
-            if deadline <= context.now() && members.staying(host).is_some_and(is_lost) {
-                let reason = format!(
-                    "host {host} is running, but no longer has the group's data: {}",
-                    cure_for_lost(self.applied.state.version)
-                );
-                context.out.answer(caller, Err(Error::new(ErrorKind::OutcomeUnknown, reason)));
-                self.calls.waits.remove(place);
-            }
-        }
     }
 
     /// Stops counting timed-out commands as in flight for flow control. A timed-out command is
@@ -218,7 +158,6 @@ impl Running {
             .filter(is_silent)
             .map(|route| route.host.0)
             .collect();
-        self.expire_waits_for_lost(context);
         let (has_leader, is_quorum_lost) = (self.leader().is_some(), self.is_quorum_lost(context));
         let has_disagreement = self.has_disagreement();
         let is_disk_full = context.disk.is_space_short;

@@ -1,0 +1,244 @@
+//! Calls that wait for a condition of the group: when they are refused, when they are over, and
+//! what their error says at the timeout.
+
+use std::time::Duration;
+
+use raftcore::Index;
+
+use super::invitations::cure_for_lost;
+use super::replies::{Confirmation, Replies};
+use super::view::GroupView;
+use crate::engine::formats::Version;
+use crate::engine::ids::{Caller, HostId, MemberId};
+use crate::engine::outbox::Outbox;
+use crate::engine::peers::Peers;
+use crate::engine::peers::directory::Directory;
+use crate::engine::snapshots::schedule::Schedule;
+use crate::engine::state::members::Members;
+use crate::types::error::{Answer, Error, ErrorKind};
+use crate::types::status::Health;
+
+/// The waiting calls of a group, oldest first.
+#[derive(Debug)]
+pub(crate) struct Waits(Vec<Wait>);
+
+/// A call that waits until the group satisfies a condition.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Wait {
+    pub(crate) caller: Caller,
+    pub(crate) deadline: Duration,
+    pub(crate) until: Until,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Until {
+    /// Waits until the state machine is restored, which completes the opening of the group.
+    Restored,
+    Leads(HostId),
+    Votes(HostId),
+    /// Waits until the removal of the given member is final, that is, until the member table stops
+    /// listing it.
+    Removed(MemberId),
+    AnotherLeads,
+    /// Waits until this member gains or loses leadership, or leads in a different term. The value
+    /// is the term in which the caller last saw this member lead, or zero if it was not the leader.
+    LeadershipChanges(u64),
+    /// Waits until a majority of the voters has confirmed this much, not counting this member
+    /// towards that majority.
+    OthersHave(Confirmation),
+    /// Waits until the stored snapshot covers the entry at the given index.
+    Saved(Index),
+}
+
+/// The facts that decide whether a wait is over.
+pub(crate) struct Facts<'a> {
+    pub(crate) now: Duration,
+    pub(crate) group: GroupView<'a>,
+    pub(crate) directory: &'a Directory,
+    pub(crate) confirmations: &'a Replies<Confirmation>,
+    pub(crate) snapshots: &'a Schedule,
+    /// Whether everything that was written to the log is durable.
+    pub(crate) is_synced: bool,
+    pub(crate) leader: Option<HostId>,
+    pub(crate) is_leader: bool,
+    /// The term that `watch_leadership` returns.
+    pub(crate) watched_term: u64,
+}
+
+impl Waits {
+    pub(crate) const NONE: Self = Self(Vec::new());
+
+    pub(crate) fn push(&mut self, wait: Wait) {
+        self.0.push(wait);
+    }
+
+    pub(crate) fn iter(&self) -> std::slice::Iter<'_, Wait> {
+        self.0.iter()
+    }
+
+    pub(crate) const fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(crate) fn any(&self, is_wanted: impl Fn(Until) -> bool) -> bool {
+        self.iter().any(|wait| is_wanted(wait.until))
+    }
+
+    /// Completes each call for which `answer` returns a result.
+    pub(crate) fn finish(&mut self, out: &mut Outbox, answer: impl Fn(&Wait) -> Option<Answer>) {
+        self.0.retain(|wait| answer(wait).map(|answer| out.answer(wait.caller, answer)).is_none());
+    }
+
+    /// Completes the calls that wait for exactly this condition.
+    pub(crate) fn answer(&mut self, until: Until, answer: &Answer, out: &mut Outbox) {
+        self.finish(out, |wait| (wait.until == until).then(|| answer.clone()));
+    }
+
+    /// Removes and returns the caller that is waiting for the group to open, if there is one.
+    pub(crate) fn take_opener(&mut self) -> Option<Caller> {
+        let place = self.iter().position(|wait| wait.until == Until::Restored)?;
+        Some(self.0.remove(place).caller)
+    }
+
+    /// The member that should lead, according to the latest call that asks for a transfer.
+    pub(crate) fn wanted_leader(&self, members: &Members) -> Option<MemberId> {
+        self.iter().rev().find_map(|wait| match wait.until {
+            Until::Leads(host) => members.staying(host).map(|member| member.id),
+            _ => None,
+        })
+    }
+
+    pub(crate) fn shrink(&mut self) {
+        self.0.shrink_to_fit();
+    }
+}
+
+impl Wait {
+    /// The call's result, or `None` if the call must keep waiting.
+    pub(crate) fn outcome(&self, facts: &Facts<'_>) -> Option<Answer> {
+        let Facts { group, snapshots, leader, watched_term, .. } = facts;
+        let state = &group.applied.state;
+        let done = |is_done: bool| is_done.then(|| Ok(Vec::new()));
+        let number = |number: u64| Ok(number.to_le_bytes().to_vec());
+        match self.until {
+            Until::Restored => None,
+            Until::AnotherLeads => done(leader.is_some() && !facts.is_leader),
+            Until::Leads(host) => done(*leader == Some(host)),
+            Until::LeadershipChanges(known) => {
+                (known != *watched_term).then(|| number(*watched_term))
+            }
+            Until::OthersHave(wanted) => done(group.is_majority(|it| {
+                !it.is_own && facts.confirmations.confirms(it.route, wanted, facts.directory)
+            })),
+            Until::Saved(index) => (snapshots.has_intact(index) && facts.is_synced)
+                .then(|| number(snapshots.last_command.unwrap_or(state.commands))),
+            Until::Votes(host) => {
+                let view = group.staying(host).filter(|it| !it.member.may_be_replaced)?;
+                if view.health != Health::Lost {
+                    let is_settled = view.member.is_settled_voter || state.version < Version::TWO;
+                    return done(is_settled && view.is_voter);
+                }
+                // Name the cause and the cure, in place of the generic error for a timeout.
+                (self.deadline <= facts.now).then(|| {
+                    let cure = cure_for_lost(state.version);
+                    let reason = format!(
+                        "host {host} is running, but no longer has the group's data: {cure}"
+                    );
+                    Err(Error::new(ErrorKind::OutcomeUnknown, reason))
+                })
+            }
+            Until::Removed(id) => match state.members.get(id) {
+                None => Some(number(id.0)),
+                Some(member) if member.leaving.is_some() => None,
+                // The member still exists and is not leaving, so the leader has refused to remove
+                // it. The leader's reason is in a log entry. This host cannot report that reason,
+                // because it caught up from a snapshot and never saw the entry.
+                Some(_) => {
+                    Some(Err(Error::rejected(b"the leader has refused the removal".to_vec())))
+                }
+            },
+        }
+    }
+}
+
+impl Until {
+    /// Returns why the group's current members rule this condition out, if they do. For example, a
+    /// call waits for another member to lead, but this member is the only voter.
+    pub(crate) fn refusal(self, group: &GroupView<'_>) -> Option<String> {
+        let voters = group.applied.configuration.voters().len();
+        let others = group.members.iter().filter(|it| it.is_voter && !it.is_own).count();
+        match self {
+            Self::Leads(host) => {
+                let reason = match group.staying(host) {
+                    None => "is not a member",
+                    Some(it) if it.member.never_votes => {
+                        "is a learner: call add_member to make it a voter"
+                    }
+                    Some(it) if !it.is_voter => "does not vote yet",
+                    Some(_) => return None,
+                };
+                Some(format!("host {host} {reason}"))
+            }
+            Self::AnotherLeads if others == 0 && voters > 0 => {
+                Some("this member is the only voter".into())
+            }
+            Self::OthersHave(_) if others <= voters / 2 && voters > 0 => Some(
+                "the other voters are too few to be a majority: add another voter first".into(),
+            ),
+            _ => None,
+        }
+    }
+
+    /// Whether the call has no side effect on the group, so that it can be cancelled.
+    pub(crate) const fn only_waits(self) -> bool {
+        matches!(self, Self::Votes(_) | Self::LeadershipChanges(_) | Self::OthersHave(_))
+    }
+
+    pub(crate) fn timeout(self, peers: &Peers) -> Error {
+        let (kind, reason) = match self {
+            Self::Restored => (
+                ErrorKind::OutcomeUnknown,
+                "the state machine was not restored before the timeout".to_owned(),
+            ),
+            Self::Leads(host) => (
+                ErrorKind::NotAccepted,
+                format!("host {host} did not take over leadership before the timeout"),
+            ),
+            Self::Votes(host) => (
+                ErrorKind::OutcomeUnknown,
+                format!(
+                    "host {host} does not vote yet: check that it was added with add_member and \
+                     is running, and look at its replication lag in the leader's status"
+                ),
+            ),
+            Self::Removed(_) => (
+                ErrorKind::OutcomeUnknown,
+                "the removal is not final yet: keep the host running, and repeat the call"
+                    .to_owned(),
+            ),
+            Self::AnotherLeads => (
+                ErrorKind::NotAccepted,
+                "no other member took over leadership before the timeout".to_owned(),
+            ),
+            Self::LeadershipChanges(_) => {
+                (ErrorKind::NotAccepted, "leadership did not change before the timeout".to_owned())
+            }
+            Self::OthersHave(_) => (
+                ErrorKind::NotAccepted,
+                "stopping this member would leave no majority of voters that are running and \
+                 caught up"
+                    .to_owned(),
+            ),
+            Self::Saved(_) => (
+                ErrorKind::OutcomeUnknown,
+                "the snapshot was not stored before the timeout".to_owned(),
+            ),
+        };
+        let awaited = match self {
+            Self::Leads(host) | Self::Votes(host) => Some(host),
+            _ => None,
+        };
+        let silent = awaited.filter(|host| peers.directory.last_error(*host).is_some());
+        peers.timeout_error(kind, &reason, silent.map(|host| host.0).into_iter().collect())
+    }
+}
