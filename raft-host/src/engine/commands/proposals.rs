@@ -13,7 +13,7 @@ use bytes::Bytes;
 
 use super::CALL_BYTES;
 use super::window::Window;
-use crate::engine::formats::command::{self, Kind, Origin, Part, PartWriter};
+use crate::engine::formats::command::{self, Kind, NEEDS_VERSION_TWO, Origin, Part, PartWriter};
 use crate::engine::ids::{Caller, Endpoint};
 use crate::engine::outbox::Outbox;
 use crate::types::codec::Put;
@@ -26,9 +26,6 @@ const MAX_BATCH_BYTES: usize = 1 << 20;
 /// refusals, so that it can resend one that gets lost. Only the most recent refusals can still be
 /// in flight.
 const MAX_REFUSALS: usize = 1024;
-
-pub(crate) const NEEDS_VERSION_TWO: &str =
-    "a member of this group runs a release that does not support this call: upgrade all members";
 
 /// A command that is not applied yet.
 #[derive(Debug)]

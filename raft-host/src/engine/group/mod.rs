@@ -7,11 +7,11 @@
 
 mod closing;
 mod founder;
-mod inquiries;
 mod opening;
 mod pending_member;
+mod repairs;
 mod running;
-mod skips;
+mod skipping;
 mod stopped;
 
 use std::time::Duration;
@@ -30,14 +30,13 @@ use super::ids::{Endpoint, GroupId, GroupTag};
 use super::machine::{Machine, Output};
 use super::membership::founding;
 use super::peers::Sender;
+use super::rules::inquiries::Inquiry;
 use super::state::members::Members;
 use crate::types::error::Error;
 use crate::types::event::Event;
 use crate::types::status::Status;
 use closing::Closing;
 use founder::Founder;
-use inquiries::Inquiry;
-pub(crate) use inquiries::Purpose;
 use opening::Opening;
 use pending_member::{Admission, PendingMember};
 pub(crate) use running::Running;

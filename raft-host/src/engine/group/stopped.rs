@@ -5,12 +5,12 @@
 
 use raftcore_log::GroupStorage;
 
-use super::skips::Skips;
+use super::skipping;
 use crate::engine::context::Context;
-use crate::engine::formats::frame::GroupFrame;
 use crate::engine::formats::report::{History, Report};
 use crate::engine::ids::{Endpoint, GroupTag, MemberId, Route};
 use crate::engine::peers::directory::Listing;
+use crate::engine::rules::skips::Skips;
 use crate::types::error::Error;
 
 pub(super) struct Stopped {
@@ -49,25 +49,22 @@ impl Stopped {
     pub(super) fn on_skips(
         &mut self,
         sender: Endpoint,
-        (history, is_answer): (&History, bool),
+        frame: (&History, bool),
         context: &mut Context,
     ) {
         if !self.others.iter().any(|listing| listing.0.leads_to(sender)) {
             return;
         }
         let own = self.history();
-        self.skips.merge(&own, (sender.host, history), &self.storage, context);
-        if self.skips.commands() != own.skipped {
+        let before = own.skipped.len();
+        skipping::on_frame(&mut self.skips, own, (sender, self.tag), frame, &self.storage, context);
+        if self.skips.commands().len() > before {
             self.publish_skips(context);
-        }
-        if !is_answer {
-            let answer = GroupFrame::Skips { history: self.history(), is_answer: true };
-            context.peers.send_to_group(sender, self.tag, answer);
         }
     }
 
     pub(super) fn skip(&mut self, command: u64, context: &mut Context) -> Result<(), Error> {
-        self.skips.add(&[command], &self.storage, context)?;
+        skipping::add(&mut self.skips, &[command], &self.storage, context)?;
         context.warn(
             self.tag.group,
             format!("command {command} is skipped, as requested by the operator"),

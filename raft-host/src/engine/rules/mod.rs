@@ -4,8 +4,11 @@
 //! A rule cannot reach a member's Raft node or storage, and can only read the host's `Context`. So
 //! it can be read, and changed, without knowing the other rules.
 
+pub(crate) mod digests;
+pub(crate) mod inquiries;
 pub(crate) mod invitations;
 pub(crate) mod replies;
 pub(crate) mod rest;
+pub(crate) mod skips;
 pub(crate) mod view;
 pub(crate) mod waits;

@@ -89,7 +89,7 @@ impl Running {
         };
         self.calls.proposals.window.on_applied(&sample, apply_budget(context));
         self.to_apply.splice(..0, unfinished);
-        self.work.to_digest = to_digest;
+        self.digests.wanted = to_digest;
         self.drop_lost_skips(context)?;
         let (applied, commands) = (self.applied.position.index.0, self.applied.state.commands);
         if self.applied.state.machine_version != version {

@@ -35,9 +35,6 @@ pub(super) struct MachineWork {
     /// compute a digest of its state. Entries up to this index date from before the restart, so no
     /// call waits for their digests. No digest is computed when they are replayed.
     last_old: Index,
-    /// The nonces of the `verify` calls that wait for a digest of the current state. Applying
-    /// pauses until the digest is computed.
-    pub(super) to_digest: Vec<u64>,
     pub(super) replaying: Option<Box<Replaying>>,
     /// Whether the persisted mark is outdated. The mark is host metadata, including the member id,
     /// that the state machine persists with its state. A host that rejoins the group gets a new
@@ -99,7 +96,7 @@ impl Running {
         if self.work.is_halted {
             return None;
         }
-        if !self.work.to_digest.is_empty() {
+        if !self.digests.wanted.is_empty() {
             return Some(Task::Digest { mark: self.mark(context) });
         }
         if self.begin_save(context) {

@@ -58,13 +58,13 @@ use crate::engine::context::Context;
 use crate::engine::formats::command::Kind;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::formats::records::Founders;
-use crate::engine::formats::report::Digest;
-use crate::engine::group::skips::Skips;
 use crate::engine::ids::{Endpoint, GroupTag, HostId, MemberId, Route};
 use crate::engine::machine::Machine;
 use crate::engine::peers::directory::Listing;
+use crate::engine::rules::digests::Digests;
 use crate::engine::rules::replies::{Confirmation, Replies};
 use crate::engine::rules::rest::Rest;
+use crate::engine::rules::skips::Skips;
 use crate::engine::rules::waits::Until;
 use crate::engine::snapshots::schedule::Schedule;
 use crate::engine::state::applied::Applied;
@@ -116,9 +116,7 @@ pub(crate) struct Running {
     /// The number of the command on which the state machine failed before this member was
     /// restarted. Cleared once the member has advanced past that command.
     failed: Option<u64>,
-    /// The latest digests of the state machine's state, each with the nonce of the `verify` call
-    /// that requested it.
-    digests: Vec<(u64, Digest)>,
+    digests: Digests,
     /// Whether the application is closing the group.
     is_closing: bool,
 }

@@ -1,5 +1,5 @@
-//! How a running member handles the operator's calls to upgrade the state machine, verify the state
-//! and skip a failing command.
+//! A running member's part in the operator's repairs: it reports its state, stores the command that
+//! has failed, and talks only to members that skip the same commands.
 
 use raftcore::{Body, Index, Message};
 
@@ -7,34 +7,28 @@ use super::Running;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
+use crate::engine::formats::command::Kind;
 use crate::engine::formats::frame::GroupFrame;
-use crate::engine::formats::repairs::Failed;
+use crate::engine::formats::repairs::{Failed, Repairs};
 use crate::engine::formats::report::{Digest, History, Report};
+use crate::engine::group::skipping;
 use crate::engine::group::stopped::Stopped;
 use crate::engine::ids::{Endpoint, MemberId, Route};
 use crate::engine::machine::apply::Application;
-use crate::engine::state::applied::Applied;
-
-/// How many state digests a member keeps for `verify` calls.
-const KEPT_DIGESTS: usize = 16;
+use crate::engine::rules::inquiries::Facts;
+use crate::engine::rules::skips::{Agreement, Skips};
 
 impl Running {
-    pub(in crate::engine::group) const fn machine_version(&self) -> u32 {
-        self.applied.state.machine_version
-    }
-
-    pub(in crate::engine::group) fn is_caught_up(&self) -> bool {
-        self.health.keeps_up()
-    }
-
-    /// Whether any member runs a release that is too old for the `upgrade`, `verify` and `skip`
-    /// calls.
-    pub(in crate::engine::group) fn has_old_release(&self) -> bool {
-        self.applied.state.version < Version::TWO && self.is_staying_in_version_one()
-    }
-
-    pub(in crate::engine::group) fn routes(&self) -> Vec<Route> {
-        self.others().map(|(route, _)| route).collect()
+    pub(crate) fn inquiry_facts(&self) -> Facts<'_> {
+        let state = &self.applied.state;
+        Facts {
+            others: self.others().map(|(route, _)| route).collect(),
+            is_caught_up: self.health.keeps_up(),
+            machine_version: state.machine_version,
+            has_old_release: state.version < Version::TWO && self.is_staying_in_version_one(),
+            has_proposed_verify: self.calls.proposals.has(Kind::Verify),
+            digests: &self.digests,
+        }
     }
 
     fn history(&self) -> History {
@@ -46,17 +40,10 @@ impl Running {
         }
     }
 
-    pub(in crate::engine::group) fn digest(&self, nonce: u64) -> Option<Digest> {
-        self.digests.iter().find(|(known, _)| *known == nonce).map(|(_, digest)| *digest)
-    }
-
-    pub(in crate::engine::group) fn is_making_digest(&self, nonce: u64) -> bool {
-        self.work.to_digest.contains(&nonce)
-    }
-
     pub(in crate::engine::group) fn report(&self, nonce: u64, machine_version: u32) -> Report {
-        let applied = self.applied.position.index.0 - u64::from(self.is_making_digest(nonce));
-        let (digest, history) = (self.digest(nonce), self.history());
+        let applied =
+            self.applied.position.index.0 - u64::from(self.digests.wanted.contains(&nonce));
+        let (digest, history) = (self.digests.get(nonce), self.history());
         Report { nonce, machine_version, applied, is_stopped: false, digest, history }
     }
 
@@ -69,11 +56,7 @@ impl Running {
             );
         };
         let (entry, commands) = (self.applied.position.index.0, self.applied.state.commands);
-        let digest = Digest { entry, commands, value: made.inspect_err(warn).ok() };
-        for nonce in std::mem::take(&mut self.work.to_digest) {
-            self.digests.truncate(KEPT_DIGESTS - 1);
-            self.digests.insert(0, (nonce, digest));
-        }
+        self.digests.on_made(Digest { entry, commands, value: made.inspect_err(warn).ok() });
         // Verify the stored snapshot too, because a restart would load the state from it.
         self.check_snapshot(context);
     }
@@ -97,18 +80,12 @@ impl Running {
         Ok(())
     }
 
-    /// Removes obsolete numbers from the list of commands that the operator has told the group to
-    /// skip. A quorum recovery can lose commands. New commands then reuse their numbers, and must
-    /// not be skipped. The removal happens only when this member is the sole voter and has applied
-    /// its whole log. At that point, any number above the last applied command belongs to a lost
-    /// command.
+    /// Stops skipping the commands that a quorum recovery has lost.
     pub(super) fn drop_lost_skips(&mut self, context: &mut Context) -> Result<(), Failure> {
-        let Applied { position, state, configuration, .. } = &self.applied;
-        if self.skips.commands().last().is_some_and(|command| *command > state.commands)
-            && configuration.voters_of_both().map(MemberId::from).eq([self.own])
-            && position.index == self.node.basic_status().last_index
-        {
-            self.skips.drop_after(state.commands, &self.storage)?;
+        let last = self.node.last_position().index;
+        if let Some(kept) = self.skips.without_lost(&self.applied, self.own, last) {
+            Repairs::write_skipped(&self.storage, &kept)?;
+            self.skips = Skips::new(kept);
             context.disk.request_sync();
         }
         Ok(())
@@ -140,23 +117,19 @@ impl Running {
         route: Route,
         context: &mut Context,
     ) -> bool {
-        if self.skips.commands().is_empty() {
-            return true;
+        match self.skips.agreement(member, route, &context.peers.directory) {
+            Agreement::Agreed => return true,
+            Agreement::Unknown => {
+                let question = GroupFrame::Skips { history: self.history(), is_answer: false };
+                context.peers.send_to_group(route, self.tag, question);
+            }
+            Agreement::OldRelease => {
+                let reason =
+                    "runs a release that cannot skip commands, so it is excluded: upgrade it";
+                context.warn(self.tag.group, format!("host {} {reason}", route.host));
+            }
         }
-        // A host with protocol version 1 cannot skip commands, so it would apply those that this
-        // member skips. Check the version first, even if the two members have already agreed on
-        // what to skip. The other host may have been downgraded since then.
-        if context.peers.directory.link(route).is_some_and(|link| link.version < Version::TWO) {
-            let reason = "runs a release that cannot skip commands, so it is excluded: upgrade it";
-            context.warn(self.tag.group, format!("host {} {reason}", route.host));
-            return false;
-        }
-        let is_agreed = self.skips.is_agreed_with(member);
-        if !is_agreed {
-            let question = GroupFrame::Skips { history: self.history(), is_answer: false };
-            context.peers.send_to_group(route, self.tag, question);
-        }
-        is_agreed
+        false
     }
 
     /// Checks that every other voter has the same list of skipped commands (commands that an
@@ -186,17 +159,13 @@ impl Running {
     pub(super) fn on_skips(
         &mut self,
         sender: Endpoint,
-        (history, is_answer): (&History, bool),
+        frame: (&History, bool),
         context: &mut Context,
     ) {
-        if self.is_muted(context) || !self.may_speak_for(sender, history.member, context) {
-            return;
-        }
-        let own = self.history();
-        self.skips.merge(&own, (sender.host, history), &self.storage, context);
-        if !is_answer {
-            let answer = GroupFrame::Skips { history: self.history(), is_answer: true };
-            context.peers.send_to_group(sender, self.tag, answer);
+        if !self.is_muted(context) && self.may_speak_for(sender, frame.0.member, context) {
+            let own = self.history();
+            let from = (sender, self.tag);
+            skipping::on_frame(&mut self.skips, own, from, frame, &self.storage, context);
         }
     }
 

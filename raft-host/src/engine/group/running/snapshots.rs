@@ -75,7 +75,7 @@ impl Running {
             return Ok(());
         }
         self.replication.has_new_snapshot = false;
-        self.work.to_digest.clear();
+        self.digests.wanted.clear();
         let snapshot = self.storage.snapshot()?;
         self.calls.proposals.on_snapshot(snapshot.term().0, &mut context.out);
         let what = format!("received, {} bytes", self.restore(&snapshot, context)?);

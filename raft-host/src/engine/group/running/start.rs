@@ -16,12 +16,12 @@ use crate::engine::formats::frame::Frame;
 use crate::engine::formats::records::{Founders, GroupRecords, MemberIdentity};
 use crate::engine::formats::recovery::Continued;
 use crate::engine::formats::repairs::Repairs;
-use crate::engine::group::skips::Skips;
 use crate::engine::group::started_answer;
 use crate::engine::ids::{Endpoint, FolderId, GroupId, GroupTag};
 use crate::engine::machine::Machine;
 use crate::engine::peers::directory::Listing;
 use crate::engine::rules::replies::Replies;
+use crate::engine::rules::skips::Skips;
 use crate::engine::snapshots::header::{Mark, Owner};
 
 /// After a restart, a member sends and receives no Raft messages for up to this many election
@@ -147,7 +147,7 @@ impl Running {
             reported: Default::default(),
             skips: Skips::new(skipped),
             failed: failed.map(|failed| failed.command),
-            digests: Vec::new(),
+            digests: Default::default(),
             is_closing: false,
         });
         let loaded = match mark {

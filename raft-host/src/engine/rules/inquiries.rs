@@ -1,0 +1,245 @@
+//! Calls that query all members before they complete or act: upgrading the state machine, verifying
+//! the members' states, and skipping a failing command. The query is repeated on each tick, and the
+//! latest report of each member is used.
+
+use std::time::Duration;
+
+use super::digests::Digests;
+use super::replies::Replies;
+use crate::engine::context::Context;
+use crate::engine::formats::command::NEEDS_VERSION_TWO;
+use crate::engine::formats::frame::GroupFrame;
+use crate::engine::formats::report::{Digest, History, Report};
+use crate::engine::ids::{Caller, Route};
+use crate::types::error::{Answer, Error, ErrorKind};
+use crate::types::verification::Verification;
+
+/// A host that is not connected counts as unreachable after this many election timeouts.
+const UNREACHABLE_ELECTION_TIMEOUTS: u32 = 3;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    Upgrade,
+    Verify,
+    Skip(u64),
+}
+
+pub(crate) struct Inquiry {
+    pub(crate) purpose: Purpose,
+    pub(crate) caller: Caller,
+    pub(crate) deadline: Duration,
+    /// Identifies the reports that answer this call.
+    pub(crate) nonce: u64,
+    pub(crate) reports: Replies<Report>,
+    /// The frames to send after the current step.
+    pub(crate) frames: Vec<(Route, GroupFrame)>,
+    began: Duration,
+    ask_after: Duration,
+}
+
+/// What `upgrade` and `verify` need to know about the running member.
+pub(crate) struct Facts<'a> {
+    pub(crate) others: Vec<Route>,
+    pub(crate) is_caught_up: bool,
+    /// The group's active state machine version.
+    pub(crate) machine_version: u32,
+    /// Whether any member runs a release that is too old for these calls.
+    pub(crate) has_old_release: bool,
+    pub(crate) has_proposed_verify: bool,
+    pub(crate) digests: &'a Digests,
+}
+
+/// The next step of a call, given the members' reports so far.
+pub(crate) enum Next {
+    Wait,
+    Answer(Answer),
+    /// Propose the new state machine version. The result of that command completes the call.
+    ProposeUpgrade,
+    /// Propose a `Verify` command with a new nonce, and wait.
+    ProposeVerify,
+    /// Store that this command is skipped, and take the next step.
+    Skip(u64),
+}
+
+pub(crate) fn not_accepted(reason: impl Into<String>) -> Next {
+    Next::Answer(Err(Error::new(ErrorKind::NotAccepted, reason)))
+}
+
+impl Inquiry {
+    pub(crate) const fn new(
+        purpose: Purpose,
+        (caller, deadline): (Caller, Duration),
+        nonce: u64,
+        began: Duration,
+    ) -> Self {
+        let reports = Replies::NONE;
+        let frames = Vec::new();
+        Self { purpose, caller, deadline, nonce, reports, frames, began, ask_after: began }
+    }
+
+    pub(crate) fn is_late(&self, context: &Context) -> bool {
+        context.now() >= self.deadline
+    }
+
+    fn is_unreachable(&self, route: Route, context: &Context) -> bool {
+        let patience = context.election_timeout() * UNREACHABLE_ELECTION_TIMEOUTS;
+        context.now() >= self.began + patience && !context.peers.directory.is_connected(route)
+    }
+
+    /// Asks the members in `routes` to report their state, at most once per half tick.
+    fn ask(&mut self, routes: &[Route], context: &Context) {
+        if context.now() >= self.ask_after {
+            self.ask_after = context.now() + context.tick() / 2;
+            self.send(routes, &GroupFrame::Inquiry { nonce: self.nonce });
+        }
+    }
+
+    fn send(&mut self, routes: &[Route], frame: &GroupFrame) {
+        self.frames.extend(routes.iter().map(|route| (*route, frame.clone())));
+    }
+
+    /// Keeps waiting for the reports of the members in `awaited`. Once the call's deadline has
+    /// passed, fails the call with `reason`.
+    fn wait_for(&self, awaited: &[Route], reason: &str, context: &Context) -> Next {
+        if !self.is_late(context) {
+            return Next::Wait;
+        }
+        let silent = awaited.iter().map(|route| route.host.0).collect();
+        Next::Answer(Err(context.peers.timeout_error(ErrorKind::NotAccepted, reason, silent)))
+    }
+
+    /// Proposes the new state machine version once every member has reported that it supports that
+    /// version.
+    pub(crate) fn upgrade(&mut self, version: u32, facts: Facts<'_>, context: &Context) -> Next {
+        if !facts.is_caught_up {
+            return self.wait_for(&[], "no leader, or this member has not caught up", context);
+        }
+        if facts.machine_version >= version {
+            return Next::Answer(Ok(u64::from(facts.machine_version).to_le_bytes().to_vec()));
+        }
+        if facts.has_old_release {
+            return not_accepted(NEEDS_VERSION_TWO);
+        }
+        let mut routes = facts.others;
+        for route in &routes {
+            if let Some(report) = self.reports.of(*route).filter(|it| it.machine_version < version)
+            {
+                let (host, older) = (route.host, report.machine_version);
+                return not_accepted(format!(
+                    "host {host} supports only version {older} of the state machine, not \
+                     {version}: restart it with the new program first"
+                ));
+            }
+        }
+        routes.retain(|route| self.reports.of(*route).is_none());
+        if routes.is_empty() {
+            return Next::ProposeUpgrade;
+        }
+        self.ask(&routes, context);
+        let reason = "not every member has confirmed that it supports the new state machine \
+                      version: start or remove the members that do not respond";
+        self.wait_for(&routes, reason, context)
+    }
+
+    /// Appends a log entry at which all members compute a digest of their state, and collects the
+    /// digests.
+    pub(crate) fn verify(&mut self, facts: Facts<'_>, context: &Context) -> Next {
+        if facts.has_old_release {
+            return not_accepted(NEEDS_VERSION_TWO);
+        }
+        let Some(own) = facts.digests.get(self.nonce) else {
+            // This member has no digest of its state yet. Propose a new `Verify` entry, unless one
+            // is pending or the digest is being computed. This also retries after a `Verify` entry
+            // that produced no digest, because the entry was lost or this member restored a
+            // snapshot instead of applying it.
+            let is_under_way =
+                facts.has_proposed_verify || facts.digests.wanted.contains(&self.nonce);
+            if !is_under_way && !self.is_late(context) {
+                return Next::ProposeVerify;
+            }
+            return self.wait_for(
+                &[],
+                "no leader, or this member did not compute the digest of its state before the \
+                 timeout",
+                context,
+            );
+        };
+        let routes = facts.others;
+        let has_finished = |route: &Route| match self.reports.of(*route) {
+            Some(report) if report.is_stopped || report.applied >= own.entry => true,
+            _ => self.is_unreachable(*route, context),
+        };
+        if !routes.iter().all(has_finished) && !self.is_late(context) {
+            self.ask(&routes, context);
+            return Next::Wait;
+        }
+        let value = |digest: Digest| digest.value.filter(|_| digest.entry == own.entry);
+        let of = |route: &Route| self.reports.of(*route).and_then(|it| it.digest).and_then(value);
+        let others = routes.iter().map(|route| (route.host.0, of(route)));
+        let digests: Vec<_> = others.chain([(context.host().0, own.value)]).collect();
+        Next::Answer(Ok(Verification::compare(own.commands, &digests).encode()))
+    }
+
+    /// Durably records that the failing command must be skipped, and then notifies the other
+    /// members. Refuses if any member has already applied the command. `failed` is the command at
+    /// which this member has stopped, and `own` is its history.
+    pub(crate) fn skip(
+        &mut self,
+        command: u64,
+        (failed, own): (Option<u64>, History),
+        others: Vec<Route>,
+        context: &Context,
+    ) -> Next {
+        let is_stored = own.skipped.contains(&command);
+        if failed != Some(command) && !is_stored {
+            return not_accepted(failed.map_or_else(
+                || {
+                    "this member's failure was not caused by a single command, so none can be \
+                     skipped: correct the program"
+                        .to_owned()
+                },
+                |failed| format!("this member has stopped at command {failed}, not at {command}"),
+            ));
+        }
+        let mut routes = others.clone();
+        let history = |route: Route| self.reports.of(route).map(|report| &report.history);
+        let has_applied =
+            |route: &&Route| history(**route).is_some_and(|it| it.has_applied(command));
+        if let Some(Route { host, .. }) = routes.iter().find(has_applied) {
+            let cure = if is_stored {
+                "this member skips that command, so the members' states differ: replace the \
+                 members whose state is in the minority"
+            } else {
+                "the command is therefore not skipped. Repair the cause of the failure on this \
+                 host, and restart the host"
+            };
+            let reason = format!("host {host} has applied command {command}: {cure}");
+            return Next::Answer(Err(Error::rejected(reason.into_bytes())));
+        }
+        // Keep in `routes` only the members that this host must still wait for. There is no need to
+        // wait for a member that has no recorded data folder, or whose host reports that it has not
+        // joined. Such a member has applied nothing, and stores no list of skipped commands.
+        routes.retain(|route| match history(*route) {
+            Some(history) if !history.is_member() => false,
+            Some(history) if !is_stored => !history.is_idle,
+            Some(history) => {
+                !history.skipped.contains(&command) && !self.is_unreachable(*route, context)
+            }
+            None => route.folder.is_some() && !self.is_unreachable(*route, context),
+        });
+        if is_stored && (routes.is_empty() || self.is_late(context)) {
+            return Next::Answer(Ok(Vec::new()));
+        }
+        if routes.is_empty() {
+            self.ask_after = context.now();
+            return Next::Skip(command);
+        }
+        if is_stored && context.now() >= self.ask_after {
+            self.send(&routes, &GroupFrame::Skips { history: own, is_answer: false });
+        }
+        self.ask(&others, context);
+        let reason = "a member has not reported whether it has applied the command: wait until it \
+                      has started or caught up, or stop it";
+        self.wait_for(&routes, reason, context)
+    }
+}
