@@ -76,6 +76,9 @@ class Checks(unittest.TestCase):
         self.check(tidy.check_absent(core, "// std::time is not used"))
         self.check(tidy.check_absent(core, "a\n#[cfg(test)]\nmod tests { std::fs::x() }"))
         self.check(tidy.check_absent("raft-ffi/src/x.rs", "unsafe { x() }"))
+        host = "raft-host/src/x.rs"
+        self.check(tidy.check_absent(host, "(self.a, b) = (f(x), y);"), "one assignment")
+        self.check(tidy.check_absent(host, "let (a, b) = split(x, y);"))
 
     def test_a_circle_of_imports_is_reported(self):
         def layers(low):

@@ -49,6 +49,8 @@ ABSENT = [
     ("raft-blocks/src/", r"\braftcore::", "raft-blocks must not depend on the core"),
     ("raft-ffi/src/", r"(?<!e)\bprintln!|\beprintln!|\bdbg!",
      "the C library must not print anything"),
+    (("raft-host/src/", "raft-log/src/", "raft-cli/src/"), r"\([^()]*,[^()]*\) = \(.*,.*\)[;,)]",
+     "write one assignment in a statement"),
 ]
 
 # The folders whose files and subfolders must not import each other in a circle.

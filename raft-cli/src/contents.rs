@@ -54,7 +54,8 @@ impl Contents {
         let words: Vec<&str> = text.strip_prefix(char::is_whitespace)?.split_whitespace().collect();
         let (lines, ["end", count]) = words.as_chunks() else { return None };
         let entry = |[name, bytes, checksum]: &[&str; 3]| {
-            let (bytes, checksum) = (bytes.parse().ok()?, u32::from_str_radix(checksum, 16).ok()?);
+            let bytes = bytes.parse().ok()?;
+            let checksum = u32::from_str_radix(checksum, 16).ok()?;
             Some(((*name).to_owned(), Fingerprint { bytes, checksum }))
         };
         let files: BTreeMap<_, _> = lines.iter().map(entry).collect::<Option<_>>()?;

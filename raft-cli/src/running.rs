@@ -31,7 +31,8 @@ impl Running {
     /// Requests the host's status. The outer `Result` reports connection errors and a response that
     /// cannot be decoded. The inner one reports all other failures.
     pub(crate) fn new(mut stream: Stream, arguments: &Arguments<'_>) -> io::Result<Result<Self>> {
-        let (wanted, timeout) = (arguments.groups(), arguments.timeout());
+        let wanted = arguments.groups();
+        let timeout = arguments.timeout();
         let groups = if wanted.len() <= MAX_GROUPS { wanted.clone() } else { Vec::new() };
         let mut status = match send(&mut stream, &Request { call: Call::Status, groups, timeout })?
         {
@@ -70,7 +71,8 @@ impl Running {
     /// Sends a call to these groups in batches, and stops after the first batch with a failure.
     pub(crate) fn call(&self, work: &'static str, call: &Call, groups: &[u64]) -> Results {
         let is_heavy = matches!(call, Call::Snapshot | Call::Verify | Call::ReplaceMember(..));
-        let (progress, mut results) = (Progress::start(work, groups.len()), Results::default());
+        let progress = Progress::start(work, groups.len());
+        let mut results = Results::default();
         for batch in groups.chunks(if is_heavy { HEAVY_BATCH } else { MAX_GROUPS }) {
             if !results.failed.is_empty() {
                 results.untried += batch.len();
@@ -211,7 +213,8 @@ impl Results {
         let failed = self.failed.iter().map(|(group, Failure { code, message })| {
             json!({ "group": group, "code": *code as u8, "message": message })
         });
-        let (done, failed): (Value, Value) = (done.collect(), failed.collect());
+        let done: Value = done.collect();
+        let failed: Value = failed.collect();
         Output::new(json!({ "groups": done, "failed": failed })).failing(self.failure())
     }
 

@@ -44,8 +44,8 @@ pub(crate) fn become_owner(folder: &Path) -> Result<()> {
     };
     let changed = if has_changed { Ok(()) } else { Err(std::io::Error::last_os_error()) };
     changed.and_then(|()| nearest.metadata()).map(drop).map_err(|error| {
-        let (user, cure) =
-            (owner.uid(), "run the tool as that user, where the host sees the folder");
+        let user = owner.uid();
+        let cure = "run the tool as that user, where the host sees the folder";
         Failure::at(folder, format!("cannot use the folder as its owner, {user}: {error}: {cure}"))
     })
 }

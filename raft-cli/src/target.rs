@@ -35,7 +35,8 @@ impl Target {
     }
 
     fn find_within(arguments: &Arguments<'_>, timeout: Duration) -> Result<Self> {
-        let (folder, began) = (arguments.folder(), Instant::now());
+        let folder = arguments.folder();
+        let began = Instant::now();
         check_folder(&folder)?;
         loop {
             let mut deadline = began + timeout.min(STATUS_TIMEOUT);

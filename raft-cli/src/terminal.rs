@@ -74,8 +74,10 @@ impl Progress {
     /// Starts the progress indicator. `work` is its label, and `groups` is the number of groups to
     /// process.
     pub(crate) fn start(work: &'static str, groups: usize) -> Self {
-        let (counts, (sender, receiver)) = (Arc::<Counts>::default(), channel());
-        let (shared, began) = (Arc::clone(&counts), Instant::now());
+        let counts = Arc::<Counts>::default();
+        let (sender, receiver) = channel();
+        let shared = Arc::clone(&counts);
+        let began = Instant::now();
         let is_terminal = io::stderr().is_terminal();
         let interval = Duration::from_secs(if is_terminal { 1 } else { 10 });
         let thread = thread::Builder::new().spawn(move || {

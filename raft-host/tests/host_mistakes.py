@@ -240,7 +240,7 @@ MISTAKES = [
      "group/running/resign.rs", "if self.has_resigned() { 0 }", "if false { 0 }"),
     ("leadership rotates without backoff when a leader-only task fails on every member",
      "leader_tasks::failing_leader_task_rotates", "group/running/resign.rs",
-     "(now + pause, self.own)", "(now, self.own)"),
+     "next_attempt = now + pause;", "next_attempt = now;"),
     ("the only voter never restarts its failed leader-only task", "leader_tasks::the_only_voter",
      "group/running/resign.rs", "Ok(self.node.renew_term()?)", "Ok(())"),
     ("a cancelled call wrongly still counts towards the limit of pending calls",

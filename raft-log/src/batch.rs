@@ -102,7 +102,9 @@ impl State {
         memory.clear();
         memory.resize(BATCH_HEADER, 0);
         let mut payload = std::mem::replace(&mut self.pending, memory);
-        let (number, address, records) = (self.next_batch, self.next_address, payload.len());
+        let number = self.next_batch;
+        let address = self.next_address;
+        let records = payload.len();
         let begins_segment = sector::sectors_for(records) > room;
         if begins_segment {
             for (&id, group) in &self.groups {

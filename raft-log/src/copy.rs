@@ -51,7 +51,8 @@ impl Folder {
     }
 
     fn copy_files(&self, to: &dyn Disk, subfolder: &str) -> io::Result<()> {
-        let (from, state) = (&*self.shared.disk, lock(&self.shared.state));
+        let from = &*self.shared.disk;
+        let state = lock(&self.shared.state);
         let segments: Vec<u64> = state.segments.iter().map(|segment| segment.number).collect();
         drop(state);
         clear(to)?;

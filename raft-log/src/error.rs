@@ -179,7 +179,8 @@ impl Error {
     }
 
     pub(crate) fn damaged(file: &str, offset: u64, group: Option<u64>) -> Self {
-        let (file, offset) = (file.to_owned(), Some(offset));
+        let file = file.to_owned();
+        let offset = Some(offset);
         Self { file, offset, group, ..Self::new(ErrorKind::Damaged) }
     }
 

@@ -285,7 +285,8 @@ impl State {
         if entries.is_empty() {
             return;
         }
-        let (batch, mut bytes) = (self.next_address, 0);
+        let batch = self.next_address;
+        let mut bytes = 0;
         let group = self.groups.entry(id).or_default();
         record::put_entries(&mut self.pending, id, &entries, false, |record| {
             group.append(Run::new(record, batch));
@@ -299,7 +300,8 @@ impl State {
     pub(crate) fn move_run(&mut self, id: u64, old: &Run, entries: Entries) {
         let Some(group) = self.groups.get_mut(&id) else { return };
         if group.run_of(Index(old.first)) == Some(old) && entries.len() == old.count as usize {
-            let (batch, mut bytes) = (self.next_address, 0);
+            let batch = self.next_address;
+            let mut bytes = 0;
             record::put_entries(&mut self.pending, id, &entries, true, |record| {
                 group.put_moved(Run::new(record, batch));
                 bytes += record.bytes;

@@ -110,7 +110,8 @@ impl Identity {
         let line = line(self.random, last);
         let is_replaced = line.len() != self.bytes;
         if is_replaced {
-            (self.file, self.bytes) = (replace(disk, &line).map_err(failed)?, line.len());
+            self.file = replace(disk, &line).map_err(failed)?;
+            self.bytes = line.len();
         } else {
             // An update in place needs neither free space nor a new file descriptor.
             self.file.write(0, line.as_bytes()).and_then(|()| self.file.sync()).map_err(failed)?;

@@ -101,8 +101,12 @@ impl GroupReport {
     fn row(&self) -> [String; 8] {
         let (snapshot, snapshot_bytes) = self.snapshot.unwrap_or_default();
         let HardState { term, commit, .. } = self.hard_state;
-        let (first, last) = (self.base.index.next(), self.last.index);
-        let (term, commit, first, last) = (term.0, commit.0, first.0, last.0);
+        let first = self.base.index.next();
+        let last = self.last.index;
+        let term = term.0;
+        let commit = commit.0;
+        let first = first.0;
+        let last = last.0;
         [self.id, term, commit, first, last, self.entry_bytes, snapshot.index.0, snapshot_bytes]
             .map(|number| number.to_string())
     }

@@ -48,7 +48,8 @@ pub(crate) fn open(disk: Arc<dyn Disk>, mut options: Options) -> Result<Shared, 
     remove_leftovers(&*disk, &names, &log.groups)?;
 
     let unfinished = log.unfinished.as_ref().map(|unfinished| {
-        let (name, offset) = (segment_name(unfinished.segment), unfinished.offset);
+        let name = segment_name(unfinished.segment);
+        let offset = unfinished.offset;
         format!("discarded an incomplete write, file {name}, offset {offset}")
     });
     let shared = Shared {
@@ -230,8 +231,10 @@ impl Log {
             let first = sectors.load(0, 1)?.as_chunks().0.first().map(|s| sector::number_of(s, 0));
             self.next_batch = first.flatten().ok_or_else(|| Error::damaged(name, 0, None))?.max(1);
         }
-        let (first_batch, address) = (self.next_batch, self.next_address);
-        let (mut place, mut payload) = (0, Vec::new());
+        let first_batch = self.next_batch;
+        let address = self.next_address;
+        let mut place = 0;
+        let mut payload = Vec::new();
         // Read this file's batches only if the log has not already ended. It has ended if an
         // earlier file was unused (now in `reserve`), or had an incomplete batch (`unfinished`).
         if self.reserve.is_empty() && self.unfinished.is_none() {
@@ -270,7 +273,8 @@ impl Log {
         segment: u64,
         payload: &mut Vec<u8>,
     ) -> Result<Option<u64>, Error> {
-        let (number, name) = (self.next_batch, sectors.name);
+        let number = self.next_batch;
+        let name = sectors.name;
         let damaged_at = |sectors: &[u8], index: usize| {
             let mut payload = Vec::new();
             sector::payload(sectors, &mut payload);
@@ -300,7 +304,8 @@ impl Log {
             return Err(cut_short(segment, sectors.len * SECTOR as u64));
         }
         let sectors = sectors.load(place, count)?;
-        let (mut damaged, mut is_finished) = (None, true);
+        let mut damaged = None;
+        let mut is_finished = true;
         for (index, sector) in sectors.as_chunks().0.iter().enumerate() {
             match sector::content(sector, place + index as u64, number) {
                 Content::Expected => {}
@@ -455,7 +460,8 @@ impl<'a> Sectors<'a> {
     /// be incomplete. Returns a damage error if any sector belongs to a later batch. Such a sector
     /// proves that batch `number` was written completely, and was corrupted afterwards.
     fn find_unfinished(&mut self, place: u64, number: u64) -> Result<Option<u64>, Error> {
-        let (mut found, name) = (None, self.name);
+        let mut found = None;
+        let name = self.name;
         self.for_each_part(place, |start, part| {
             for (place, sector) in (start..).zip(part.as_chunks().0) {
                 match sector::content(sector, place, number) {
@@ -475,7 +481,9 @@ impl<'a> Sectors<'a> {
     /// read in chunks. A chunk is left alone if each of its sectors is empty or belongs to an
     /// earlier batch. Any other chunk is overwritten with zeros.
     fn wipe_unfinished(&mut self, place: u64, number: u64) -> Result<(), Error> {
-        let (file, name, mut zeros) = (self.file.clone(), self.name, AlignedBytes::new());
+        let file = self.file.clone();
+        let name = self.name;
+        let mut zeros = AlignedBytes::new();
         self.for_each_part(place, |start, part| {
             let mut sectors = (start..).zip(part.as_chunks().0);
             if sectors.all(|(place, s)| sector::content(s, place, number) == Content::Older) {

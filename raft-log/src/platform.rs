@@ -264,7 +264,8 @@ impl Disk for RealDisk {
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
         self.process.check()?;
-        let (from, to) = (self.path_of(from)?, self.path.join(to));
+        let from = self.path_of(from)?;
+        let to = self.path.join(to);
         retry(|| fs::rename(&from, &to))?;
         system::sync_name(&to)
     }
@@ -475,7 +476,8 @@ mod system {
 
         /// Whether the path still refers to this folder.
         pub(super) fn is_at(&self, path: &Path) -> io::Result<bool> {
-            let (open, named) = (self.0.metadata()?, path.metadata()?);
+            let open = self.0.metadata()?;
+            let named = path.metadata()?;
             Ok((open.dev(), open.ino()) == (named.dev(), named.ino()))
         }
 

@@ -19,7 +19,8 @@ impl Shared {
     /// the old entries rather than their replacements.
     pub(crate) fn read_run(&self, id: u64, run: &Run) -> Result<Entries, Error> {
         let end = lock(&self.state).synced_address.min(run.address + u64::from(run.len));
-        let (mut address, mut found) = (run.address, Vec::new());
+        let mut address = run.address;
+        let mut found = Vec::new();
         while address < end {
             address = self.read_records(id, run, address..end, &mut found)?;
         }
@@ -41,7 +42,8 @@ impl Shared {
         let state = lock(&self.state);
         let (segment, batches, segment_end) =
             state.segment_of(range.start).ok_or_else(compacted)?;
-        let (file, name) = (segment.file.clone(), segment_name(segment.number));
+        let file = segment.file.clone();
+        let name = segment_name(segment.number);
         let first = (range.start - segment.address) / PAYLOAD as u64;
         drop(state);
         let end = range.end.min(segment_end);

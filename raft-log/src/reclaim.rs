@@ -40,7 +40,8 @@ impl Reclaim {
     /// Creates the state for a newly opened log whose size is `log_bytes`. The first batch will
     /// trigger a check for unused log files.
     pub(crate) const fn new(log_bytes: u64, segment_bytes: u64) -> Self {
-        let (freed, look_after) = (segment_bytes, segment_bytes);
+        let freed = segment_bytes;
+        let look_after = segment_bytes;
         Self { credit: log_bytes, freed, look_after, pending_copies: 0, is_due: false }
     }
 
@@ -90,7 +91,8 @@ impl State {
     fn runs_to_copy(&mut self, segment_bytes: u64, room: Option<u64>) -> Vec<(u64, Run)> {
         let groups = || self.groups.iter();
         let runs = || groups().flat_map(|(id, group)| group.runs.iter().map(move |run| (*id, run)));
-        let (mut needed, mut work_in) = (0, vec![0; self.segments.len()]);
+        let mut needed = 0;
+        let mut work_in = vec![0; self.segments.len()];
         for (_, run) in runs() {
             needed += u64::from(run.bytes);
             let after = self.segments.partition_point(|segment| segment.address <= run.address);
@@ -106,7 +108,8 @@ impl State {
             return Vec::new();
         }
         let limit = self.reclaim.credit.min(self.file_bytes(segment_bytes) / 2);
-        let (mut end, mut total) = (0, 0);
+        let mut end = 0;
+        let mut total = 0;
         for (next, work) in self.segments.iter().skip(1).zip(work_in) {
             // `work` is the cost of copying one log file's live entries, and `total` is the cost of
             // the files selected so far. When disk space is short (`room` is set), their sum must
@@ -114,7 +117,8 @@ impl State {
             if total >= limit || end >= keep_from || room.is_some_and(|it| total + work > it / 2) {
                 break;
             }
-            (end, total) = (next.address, total + work);
+            end = next.address;
+            total = total + work;
         }
         let is_old = |run: &Run| {
             run.address < end && run.address + u64::from(run.len) <= self.synced_address
@@ -160,7 +164,8 @@ impl Shared {
             if state.segments.get(1).is_none_or(is_needed) {
                 return Ok(());
             }
-            let (number, file) = (state.segments[0].number, state.segments[0].file.clone());
+            let number = state.segments[0].number;
+            let file = state.segments[0].file.clone();
             let usual_bytes = segment_bytes..=segment_bytes.max(8 * state.summary_bytes);
             drop(state);
             let name = segment_name(number);
@@ -204,7 +209,8 @@ impl Shared {
         let room = writer.reserve.failure.map(|_| in_file + in_reserve);
         let mut state = lock(&self.state);
         state.reclaim.is_due = false;
-        let (runs, summary_bytes) = (state.runs_to_copy(segment_bytes, room), state.summary_bytes);
+        let runs = state.runs_to_copy(segment_bytes, room);
+        let summary_bytes = state.summary_bytes;
         drop(state);
         if runs.is_empty() {
             return Ok(false);

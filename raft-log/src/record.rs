@@ -173,7 +173,8 @@ pub(crate) fn put_entries(
     let kind = if is_copy { MOVED } else { ENTRIES };
     let mut entries = entries.slices().flatten().peekable();
     while let Some(&&Entry { index: Index(first), term, .. }) = entries.peek() {
-        let (offset, mut count) = (out.len(), 0u32);
+        let offset = out.len();
+        let mut count = 0u32;
         put_with(out, kind, group, |out| {
             put_numbers(out, &[first, term.0]);
             let start = out.len();
@@ -190,7 +191,8 @@ pub(crate) fn put_entries(
             }
             out[start..start + 4].copy_from_slice(&count.to_le_bytes());
         });
-        let (offset, bytes) = (offset as u32, (out.len() - offset) as u32);
+        let bytes = (out.len() - offset) as u32;
+        let offset = offset as u32;
         on_run(&RunRecord { first, term: term.0, count, offset, bytes });
     }
 }
@@ -338,12 +340,16 @@ impl<'a> Fields<'a> {
 
     /// Decodes the header of an entries record: first index, term and count.
     fn run(&mut self) -> Option<RunRecord> {
-        let (offset, bytes) = (self.offset - HEADER, HEADER + self.rest.len());
-        let (first, term, count) = (self.index()?.0, self.u64()?, self.u32()?);
+        let offset = self.offset - HEADER;
+        let bytes = HEADER + self.rest.len();
+        let first = self.index()?.0;
+        let term = self.u64()?;
+        let count = self.u32()?;
         let is_possible = first > 0
             && count > 0
             && (count as usize).checked_mul(ENTRY_HEADER)? <= self.rest.len();
-        let (offset, bytes) = (offset as u32, bytes as u32);
+        let offset = offset as u32;
+        let bytes = bytes as u32;
         is_possible.then_some(RunRecord { first, term, count, offset, bytes })
     }
 
@@ -369,15 +375,20 @@ impl<'a> Fields<'a> {
             ENTRIES => Record::Entries(self.run()?),
             MOVED => Record::Moved(self.run()?),
             HARD_STATE => {
-                let (term, vote, commit) = (Term(self.u64()?), self.u64()?, self.index()?);
+                let term = Term(self.u64()?);
+                let vote = self.u64()?;
+                let commit = self.index()?;
                 let vote = if vote == 0 { None } else { Some(NodeId::new(vote)?) };
                 Record::HardState(HardState { term, vote, commit })
             }
             MEMBERS => Record::Members { index: self.index()?, conf_state: self.conf_state()? },
             SNAPSHOT => {
                 let flags = self.take(1)?[0];
-                let (position, file, bytes) = (self.position()?, self.u64()?, self.u64()?);
-                let (conf_state, is_stream) = (self.conf_state()?, flags & 2 != 0);
+                let position = self.position()?;
+                let file = self.u64()?;
+                let bytes = self.u64()?;
+                let conf_state = self.conf_state()?;
+                let is_stream = flags & 2 != 0;
                 let snapshot = StoredSnapshot { position, conf_state, file, bytes, is_stream };
                 Record::Snapshot { snapshot, replaces_log: flags & 1 != 0 }
             }

@@ -109,7 +109,8 @@ impl Creation {
         let file = disk.create(NEW_SEGMENT)?;
         file.reserve(bytes)?;
         let allocation = Arc::<Allocation>::default();
-        let (worker, in_thread) = (Worker(Arc::clone(&allocation)), Arc::clone(&file));
+        let worker = Worker(Arc::clone(&allocation));
+        let in_thread = Arc::clone(&file);
         disk.spawn(Box::new(move || worker.end(Outcome::Ended(in_thread.allocate(bytes)))));
         Ok(Self { file, allocation, process: this_process() })
     }
@@ -139,7 +140,8 @@ impl Folder {
     /// Intended for the `raftcore-host` crate, which knows whether the disk has room.
     #[doc(hidden)]
     pub fn set_max_spare_files(&self, count: usize) -> bool {
-        let (shared, mut writer) = (&self.shared, lock(&self.shared.writer));
+        let shared = &self.shared;
+        let mut writer = lock(&self.shared.writer);
         let before = writer.reserve.files.len();
         writer.max_spare_files = count;
         if let Err(error) = shared.shorten_reserve(&mut writer) {
@@ -186,7 +188,8 @@ impl Shared {
                 None => self.add_to_reserve(writer, true)?,
             };
         };
-        let (name, reserve) = (segment_name(writer.segment + 1), &mut writer.reserve);
+        let name = segment_name(writer.segment + 1);
+        let reserve = &mut writer.reserve;
         let failed = |error| Error::io(&name, error);
         let needed = sectors.next_multiple_of(BLOCK_SECTORS) * SECTOR as u64;
         let usual = lock(&self.state).file_bytes(self.options.segment_bytes);

@@ -272,7 +272,9 @@ impl SimDisk {
         state.names.clone_from(&names);
         state.synced_names = names;
         state.life += 1;
-        (state.power_fails_at, state.sync_fails_at, state.operations) = (None, None, 0);
+        state.power_fails_at = None;
+        state.sync_fails_at = None;
+        state.operations = 0;
         Self { inner: self.inner.clone(), life: state.life }
     }
 

@@ -208,10 +208,12 @@ impl GroupStorage {
         snapshot: Option<StoredSnapshot>,
     ) -> Result<(), Error> {
         let group = state.group(self.id)?;
-        let (mut base, mut last) = (group.base.index, group.last);
+        let mut base = group.base.index;
+        let mut last = group.last;
         let mut size = WriteSize::FIXED;
         if let Some(stored) = &snapshot {
-            (base, last) = (stored.position.index, stored.position.index);
+            base = stored.position.index;
+            last = stored.position.index;
             size.replacing = record::membership_bytes(&stored.conf_state);
         }
         let (entries, entry_bytes) = self.new_entries(work.entries, base, last)?;
@@ -256,7 +258,8 @@ impl GroupStorage {
         if first > last.next() {
             return gap(last.next(), first);
         }
-        let (mut expected, mut bytes) = (first, 0);
+        let mut expected = first;
+        let mut bytes = 0;
         for entry in entries.slices().flatten() {
             if entry.index != expected {
                 return gap(expected, entry.index);
@@ -337,7 +340,8 @@ impl GroupStorage {
             if index > known {
                 return Err(Error::needs_snapshot(self.id, index, known));
             }
-            let (base, last) = (Position { term, index }, group.last);
+            let base = Position { term, index };
+            let last = group.last;
             state.make_room(self.id, WriteSize::FIXED)?;
             state.write(self.id, Record::Extent { base, last });
             Ok(())
@@ -542,7 +546,8 @@ impl GroupStorage {
         check_index(self.id, snapshot.position.index)?;
         let shared = &self.folder.shared;
         let stored = self.stage(snapshot)?;
-        let (file, is_stream) = (stored.file, stored.is_stream);
+        let file = stored.file;
+        let is_stream = stored.is_stream;
         // Check whether the snapshot file is missing or truncated. Ignore operating system errors,
         // such as running out of file descriptors, because the file may still be intact.
         let is_gone = is_stream
@@ -550,7 +555,8 @@ impl GroupStorage {
                 .is_err_and(|it| it.os_error().is_none());
         let result = self.with_state(|state| {
             let group = state.group(self.id)?;
-            let (old, new) = (group.snapshot_index(), stored.position.index);
+            let old = group.snapshot_index();
+            let new = stored.position.index;
             if old > new || old == new && !may_be_as_old {
                 return Err(Error::refused(self.id, StorageError::SnapshotOutOfDate));
             }

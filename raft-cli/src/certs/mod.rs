@@ -24,8 +24,10 @@ use x509::Certificate;
 const COPY_NEW: &str = "Copy authority.pem, host-ID.pem and host-ID.key to each new host.";
 
 pub(crate) fn init(arguments: &Arguments<'_>) -> Result<Output> {
-    let (path, hosts) = (arguments.folder(), new_hosts(arguments)?);
-    let (days, authority_days) = (arguments.value("days"), arguments.value("authority-days"));
+    let path = arguments.folder();
+    let hosts = new_hosts(arguments)?;
+    let days = arguments.value("days");
+    let authority_days = arguments.value("authority-days");
     system::become_owner(&path)?;
     if exists(&path.join(TRUSTED)) {
         let is_same = |store: Store| {
@@ -46,14 +48,16 @@ pub(crate) fn init(arguments: &Arguments<'_>) -> Result<Output> {
 }
 
 pub(crate) fn add(arguments: &Arguments<'_>) -> Result<Output> {
-    let (hosts, store) = (new_hosts(arguments)?, open_for_writing(arguments)?);
+    let hosts = new_hosts(arguments)?;
+    let store = open_for_writing(arguments)?;
     store.check_new(&hosts, arguments.value("days"))?;
     store.add(&hosts, arguments.value("days"))?;
     Ok(describe(&store.path)?.line(COPY_NEW))
 }
 
 pub(crate) fn renew(arguments: &Arguments<'_>) -> Result<Output> {
-    let (mut hosts, store) = (hosts(arguments)?, open_for_writing(arguments)?);
+    let mut hosts = hosts(arguments)?;
+    let store = open_for_writing(arguments)?;
     if hosts.is_empty() {
         hosts = store.hosts.keys().map(|id| (*id, Vec::new())).collect();
     }
@@ -91,7 +95,8 @@ pub(crate) fn switch(arguments: &Arguments<'_>) -> Result<Output> {
             return Err(Failure::failed("no renewal is in progress: `begin` one first"));
         }
         Stage::Begun => {
-            let (next, signing) = (path.join(NEXT_KEY), path.join(SIGNING_KEY));
+            let next = path.join(NEXT_KEY);
+            let signing = path.join(SIGNING_KEY);
             let key = read_key(&next)?;
             if !store.trusted.iter().any(|it| it.has_key(&key)) {
                 return Err(Failure::at(&next, format!("this key does not match {TRUSTED}")));

@@ -110,8 +110,8 @@ impl Store {
     /// The certificate of a host, and its private key.
     pub(super) fn host(&self, id: u64) -> Result<(&Certificate, KeyPair)> {
         let unknown = || Failure::failed(format!("host {id} has no certificate: use `certs add`"));
-        let (certificate, path) =
-            (self.hosts.get(&id).ok_or_else(unknown)?, self.host_file(id, "key"));
+        let certificate = self.hosts.get(&id).ok_or_else(unknown)?;
+        let path = self.host_file(id, "key");
         let key = read_key(&path)?;
         if !certificate.has_key(&key) {
             return Err(Failure::at(&path, "this key does not match the host's certificate"));
@@ -225,7 +225,8 @@ mod tests {
 
     #[test]
     fn an_expired_ca_cannot_sign_certificates() {
-        let (key, own) = (KeyPair::generate().unwrap(), KeyPair::generate().unwrap());
+        let key = KeyPair::generate().unwrap();
+        let own = KeyPair::generate().unwrap();
         let trusted = Certificate::parse_all(&x509::authority(&key, 0).unwrap()).unwrap();
         let signer = trusted[0].clone();
         let store = Store { path: PathBuf::new(), trusted, signer, key, hosts: BTreeMap::new() };

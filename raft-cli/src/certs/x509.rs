@@ -142,8 +142,8 @@ fn set_name_and_dates(fields: &mut CertificateParams, name: &str, days: u16) {
     fields.distinguished_name.push(DnType::CommonName, name);
     let now = OffsetDateTime::now_utc();
     // Backdate the certificate, because the hosts' clocks may be behind.
-    (fields.not_before, fields.not_after) =
-        (now - Duration::DAY, now + Duration::days(days.into()));
+    fields.not_before = now - Duration::DAY;
+    fields.not_after = now + Duration::days(days.into());
 }
 
 #[cfg(test)]
@@ -152,7 +152,8 @@ mod tests {
 
     #[test]
     fn a_generated_certificate_is_parsed_even_if_it_expires_after_2049() {
-        let (signer, key) = (KeyPair::generate().unwrap(), KeyPair::generate().unwrap());
+        let signer = KeyPair::generate().unwrap();
+        let key = KeyPair::generate().unwrap();
         let names = ["db1.example", "10.0.0.1", "::1"].map(str::to_owned);
         let text =
             authority(&signer, 36_500).unwrap() + &host((1, &names), &key, &signer, 2).unwrap();

@@ -45,7 +45,8 @@ pub(super) fn about_members(group: &Value, host: &Value) -> Vec<String> {
     // the user to another member to run `members add`.
     let place = if group["stopped"].is_null() { "" } else { " on a member that has a leader" };
     let cure = |it: &Value| {
-        let (host, address) = (&it["host"], cell(&it["address"]));
+        let host = &it["host"];
+        let address = cell(&it["address"]);
         format!("{}: run `raftcore members add FOLDER {host} {address}`{place}.", has_lost(it))
     };
     lost.map(cure).collect()

@@ -109,7 +109,8 @@ impl Source {
                  read now: repeat the command, or name all groups with --group",
             )
         })?;
-        let (mut stored, open) = (stored_groups(&folder), running.ids_where(|_| true));
+        let mut stored = stored_groups(&folder);
+        let open = running.ids_where(|_| true);
         stored.retain(|group| !open.contains(group));
         Ok(stored)
     }
@@ -206,14 +207,16 @@ impl Source {
                 format!("the path already exists{what}: name a new folder, for example by date");
             return Err(Failure::at(path, cause));
         }
-        let (partial, failed) = (Partial::folder(path)?, |error| Failure::at(path, error));
+        let partial = Partial::folder(path)?;
+        let failed = |error| Failure::at(path, error);
         // Start by creating an empty `contents.txt`, the list of backup files. Otherwise a crash
         // could leave an incomplete backup folder without a list. `restore` would accept that
         // folder, because backups from older releases have no list either.
         let mut list =
             files::create(&partial.path.join(contents::FILE), PRIVATE).map_err(failed)?;
         files::sync_folder(&partial.path).map_err(failed)?;
-        let (mut contents, mut infos) = (Contents::default(), Vec::new());
+        let mut contents = Contents::default();
+        let mut infos = Vec::new();
         let progress = Progress::start("writing backups", groups.len());
         for (place, &group) in groups.iter().enumerate() {
             let name = format!("group-{group}.{EXTENSION}");

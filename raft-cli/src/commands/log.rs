@@ -80,7 +80,8 @@ impl Failed {
             Target::Running(running) => {
                 for status in running.groups() {
                     let Some(index) = status["failed_command"].as_u64() else { continue };
-                    let (group, reason) = (id_of(status), cell(&status["stopped"]));
+                    let group = id_of(status);
+                    let reason = cell(&status["stopped"]);
                     all.push(Self { group, index, reason, command: Vec::new() });
                 }
             }
@@ -165,11 +166,13 @@ pub(crate) fn show(arguments: &Arguments<'_>) -> Result<Output> {
 }
 
 pub(crate) fn skip(arguments: &Arguments<'_>) -> Result<Output> {
-    let (index, target): (u64, _) = (arguments.value("INDEX"), Target::find(arguments)?);
+    let index: u64 = arguments.value("INDEX");
+    let target = Target::find(arguments)?;
     let Some(failed) = Failed::find(&target, Some(index))? else {
         return skipped_before(&target, index);
     };
-    let (group, mut lines) = (failed.group, failed.lines());
+    let group = failed.group;
+    let mut lines = failed.lines();
     lines.push(format!("Command {index} will be lost: no member will ever apply it."));
     let undoes = "If an earlier version of the application has applied this command, skipping it \
                   undoes an acknowledged write: go back to that version instead.";

@@ -87,7 +87,8 @@ pub(crate) fn verify(arguments: &Arguments<'_>) -> Result<Output> {
 /// state. The message warns against replacing a member's disk, because that could destroy the
 /// quorum or the only correct state.
 fn without_majority(group: &Value, found: &Value) -> Option<String> {
-    let (differing, silent) = (items(&found["differing"]), items(&found["silent"]));
+    let differing = items(&found["differing"]);
+    let silent = items(&found["silent"]);
     let voters = items(&group["members"]).iter().filter(|member| member["is_voter"] == true);
     let (others, agreeing): (Vec<_>, Vec<_>) = voters
         .map(|member| &member["host"])
@@ -102,7 +103,8 @@ fn without_majority(group: &Value, found: &Value) -> Option<String> {
     } else {
         format!("Start {}, and repeat this command", named("silent host", silent))
     };
-    let (hosts, id) = (named("host", differing), id_of(group));
+    let hosts = named("host", differing);
+    let id = id_of(group);
     Some(format!(
         "the state differs on {hosts} in group {id}, and no majority agrees: replace nothing yet. \
          {cure}"

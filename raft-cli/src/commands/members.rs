@@ -38,9 +38,11 @@ fn groups_with(running: &Running, arguments: &Arguments<'_>, hosts: &[u64]) -> R
 }
 
 pub(crate) fn add(arguments: &Arguments<'_>) -> Result<Output> {
-    let (host, address): (u64, String) = (arguments.value("HOST"), arguments.value("ADDRESS"));
+    let host: u64 = arguments.value("HOST");
+    let address: String = arguments.value("ADDRESS");
     let running = Target::running(arguments)?;
-    let (groups, new) = (running.ids()?, running.ids_where(|group| !has_member(group, host)));
+    let groups = running.ids()?;
+    let new = running.ids_where(|group| !has_member(group, host));
     // Without `--group`, the host is added to all groups. If it is already in some groups but not
     // in all, that may be deliberate, so ask for confirmation.
     if arguments.groups().is_empty() && !new.is_empty() && new.len() < groups.len() {
@@ -62,7 +64,8 @@ pub(crate) fn add(arguments: &Arguments<'_>) -> Result<Output> {
 }
 
 pub(crate) fn remove(arguments: &Arguments<'_>) -> Result<Output> {
-    let (host, running) = (arguments.value("HOST"), Target::running(arguments)?);
+    let host = arguments.value("HOST");
+    let running = Target::running(arguments)?;
     let groups = groups_with(&running, arguments, &[host])?;
     if has_any(&running, &[host]) {
         confirm(arguments, &[leaves(host, &groups)])?;
@@ -74,7 +77,8 @@ pub(crate) fn remove(arguments: &Arguments<'_>) -> Result<Output> {
 }
 
 pub(crate) fn replace(arguments: &Arguments<'_>) -> Result<Output> {
-    let (old, new) = (arguments.value("OLD"), arguments.value("NEW"));
+    let old = arguments.value("OLD");
+    let new = arguments.value("NEW");
     let running = Target::running(arguments)?;
     // An earlier `members replace` may have been interrupted after it removed the old host. The
     // group then lists the new host and not the old one, but the replacement may still be
@@ -125,7 +129,8 @@ pub(crate) fn show_leader(arguments: &Arguments<'_>) -> Result<Output> {
 }
 
 pub(crate) fn transfer(arguments: &Arguments<'_>) -> Result<Output> {
-    let (host, running) = (arguments.value("HOST"), Target::running(arguments)?);
+    let host = arguments.value("HOST");
+    let running = Target::running(arguments)?;
     let groups = groups_with(&running, arguments, &[host])?;
     let results = running.call("moving the leadership", &Call::TransferLeadership(host), &groups);
     Ok(results.report(None, &format!("Host {host} leads")))

@@ -16,7 +16,8 @@ use crate::terminal::Progress;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(crate) fn ready(arguments: &Arguments<'_>) -> Result<Output> {
-    let (began, progress) = (Instant::now(), Progress::start("waiting for the host", 0));
+    let began = Instant::now();
+    let progress = Progress::start("waiting for the host", 0);
     let left = || arguments.timeout().saturating_sub(began.elapsed());
     let check = || check_ready(&Target::running_within(arguments, left())?);
     let mut checked = check();

@@ -35,7 +35,8 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
             .lines(to_table(&infos))
             .line("All backups are intact."));
     }
-    let (host, members) = (arguments.value("id"), arguments.values("member"));
+    let host = arguments.value("id");
+    let members = arguments.values("member");
     check_restored_members(host, &members).map_err(|error| Failure::usage(error.reason))?;
     let folder = arguments.folder();
     check_unused(&folder)?;

@@ -37,7 +37,8 @@ fn show(target: &Target) -> Result<Output> {
 /// Prints the status repeatedly, across restarts of the host, until the output is closed.
 fn watch(arguments: &Arguments<'_>) -> Result<Output> {
     let is_json = arguments.flag("json");
-    let (mut output, mut was_stopped) = (Output::default(), false);
+    let mut output = Output::default();
+    let mut was_stopped = false;
     loop {
         let target = Target::find(arguments);
         let is_stopped = matches!(target, Ok(Target::Stopped(_)));
@@ -63,8 +64,10 @@ fn watch(arguments: &Arguments<'_>) -> Result<Output> {
 }
 
 fn of_running(running: &Running) -> Output {
-    let (status, groups) = (&running.status, running.groups());
-    let (host, address) = (&status["host"], cell(&status["address"]));
+    let status = &running.status;
+    let groups = running.groups();
+    let host = &status["host"];
+    let address = cell(&status["address"]);
     let ready = running.ids_where(|group| group["is_ready"] == true).len();
     let count = groups.len();
     let row = |group: &Value| {
@@ -204,7 +207,8 @@ fn with_remarks(output: Output, groups: &[Value], host: &Value) -> Output {
 }
 
 fn remarks(group: &Value, host: &Value) -> Vec<String> {
-    let (id, mut remarks) = (&group["group"], Vec::new());
+    let id = &group["group"];
+    let mut remarks = Vec::new();
     if let Some(reason) = group["stopped"].as_str() {
         remarks.push(format!("Group {id} has stopped: {}", for_tool(reason)));
         remarks.extend(advice::about_being_added(reason));
@@ -223,9 +227,11 @@ fn remarks(group: &Value, host: &Value) -> Vec<String> {
 }
 
 fn of_stopped(stopped: &Stopped) -> Result<Output> {
-    let (report, folder) = (stopped.report(false)?, stopped.read()?);
+    let report = stopped.report(false)?;
+    let folder = stopped.read()?;
     let (host, refusal) = repair::owner(&folder)?;
-    let (failed, mut groups) = (stopped.failed_commands(&folder)?, Vec::new());
+    let failed = stopped.failed_commands(&folder)?;
+    let mut groups = Vec::new();
     for group in report.groups.iter().filter(|group| group.id != 0) {
         groups.push(json!({
             "group": group.id,

@@ -14,7 +14,8 @@ impl Host {
     /// Like [`open`](Self::open), but runs on another thread. If the future is dropped, the host is
     /// closed.
     pub fn open_async(path: impl AsRef<Path>, options: &Options) -> Pending<Self> {
-        let (path, options) = (path.as_ref().to_owned(), options.clone());
+        let path = path.as_ref().to_owned();
+        let options = options.clone();
         on_thread("raftcore-open", move || Self::open(path, &options))
     }
 

@@ -34,8 +34,14 @@ pub struct Group {
 
 impl Group {
     pub(crate) fn new(id: u64, link: Arc<Link>, timeout: Duration) -> Self {
-        let (is_outdated, is_closed) = Default::default();
-        Self { id, link, timeout, min_index: None, is_outdated, is_closed }
+        Self {
+            id,
+            link,
+            timeout,
+            min_index: None,
+            is_outdated: Arc::default(),
+            is_closed: Arc::default(),
+        }
     }
 
     /// The id of the group.
@@ -110,7 +116,8 @@ impl Group {
         command: impl AsRef<[u8]>,
         callback: Callback,
     ) {
-        let (id, command) = (request_id.as_ref(), command.as_ref());
+        let id = request_id.as_ref();
+        let command = command.as_ref();
         if !(1..=MAX_REQUEST_ID_BYTES).contains(&id.len()) {
             let reason = format!(
                 "the request id has {} bytes; it must have 1 to {MAX_REQUEST_ID_BYTES}",
@@ -121,7 +128,8 @@ impl Group {
         if let Err(error) = check_len(command.len()) {
             return callback(Err(error));
         }
-        let (id, command) = (id.to_vec(), command.to_vec());
+        let id = id.to_vec();
+        let command = command.to_vec();
         self.start(OperationKind::ProposeOnce { id, command }, callback);
     }
 

@@ -33,7 +33,8 @@ impl Host {
     /// folder, and only a warning on later starts.
     pub fn open(path: impl AsRef<Path>, options: &Options) -> Result<Self, Error> {
         let mut log = options.log.clone();
-        (log.blocking_reads, log.keeps_snapshot_room) = (true, true);
+        log.blocking_reads = true;
+        log.keeps_snapshot_room = true;
         let warnings = LogWarnings::default();
         log.log.get_or_insert_with(|| warnings.receiver());
         let path = paths::folder(path.as_ref())?;

@@ -185,7 +185,8 @@ impl Group {
 
 /// Returns the output of the future that completes first. `preferred` is polled before `other`.
 async fn first<T>(preferred: impl Future<Output = T>, other: impl Future<Output = T>) -> T {
-    let (mut preferred, mut other) = (pin!(preferred), pin!(other));
+    let mut preferred = pin!(preferred);
+    let mut other = pin!(other);
     poll_fn(|context| match preferred.as_mut().poll(context) {
         Poll::Pending => other.as_mut().poll(context),
         ready => ready,

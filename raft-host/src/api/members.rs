@@ -102,7 +102,8 @@ impl Group {
     /// so far, on any host. Then passes the callback a copy of this group handle, whose timeout is
     /// reduced by the time spent waiting.
     fn catch_up(&self, callback: Callback<Self>) {
-        let (group, began) = (self.clone(), self.link.now());
+        let group = self.clone();
+        let began = self.link.now();
         self.barrier_with(Box::new(move |answer| {
             let left = group.timeout.saturating_sub(group.link.now() - began);
             callback(answer.map(|_| group.with_timeout(left)));
@@ -117,7 +118,8 @@ impl Group {
     /// Returns each member's host id and address. The status of a new group may not list its
     /// members or their addresses yet. The gaps are filled from `Options::members`.
     fn addresses(&self) -> Vec<(u64, String)> {
-        let (members, first) = (self.status().members, &self.link.first_addresses);
+        let members = self.status().members;
+        let first = &self.link.first_addresses;
         if members.is_empty() {
             return first.clone().into_iter().collect();
         }
@@ -168,7 +170,8 @@ impl Group {
 
     /// As [`remove_member`](Self::remove_member), with a callback for the result.
     pub fn remove_member_with(&self, host: u64, callback: Callback<()>) {
-        let (link, removal) = (Arc::clone(&self.link), (self.id(), host));
+        let link = Arc::clone(&self.link);
+        let removal = (self.id(), host);
         let is_first = link.removals().is_some_and(|mut removals| removals.insert(removal));
         let callback = move |answer: Answer| {
             // While a member is listed in `removals`, `check_address` treats its address as free. A
@@ -314,7 +317,8 @@ impl Replacement {
         match self.steps.get(self.done) {
             None => (self.callback)(Ok(())),
             Some(Step::Add(host, address)) => {
-                let (host, address) = (*host, address.clone());
+                let host = *host;
+                let address = address.clone();
                 group.add_member_with(
                     host,
                     &address,

@@ -109,7 +109,8 @@ impl Host {
         groups: impl IntoIterator<Item = NewGroup>,
         callback: Callback<Vec<Group>>,
     ) {
-        let (groups, link): (Vec<NewGroup>, _) = (groups.into_iter().collect(), self.link());
+        let groups: Vec<NewGroup> = groups.into_iter().collect();
+        let link = self.link();
         let mut ids: Vec<u64> = groups.iter().map(|group| group.id).collect();
         let checked = groups.iter().try_for_each(|it| it.check(link.host, link.is_network_allowed));
         if let Err(error) = checked.and_then(|()| check_ids(&mut ids)) {

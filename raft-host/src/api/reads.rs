@@ -27,7 +27,8 @@ impl Group {
 
     /// As [`read`](Self::read). The result goes to a callback, on a thread of the host.
     pub fn read_with(&self, query: impl Into<Vec<u8>>, callback: Callback) {
-        let (query, min_index) = (query.into(), self.min_index);
+        let query = query.into();
+        let min_index = self.min_index;
         if min_index.is_none() {
             // Without a minimum index, send the read as a plain `Request`, which is cheaper than
             // the general `Operation` below.

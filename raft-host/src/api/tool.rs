@@ -89,7 +89,8 @@ fn start(call: &Call, group: &Group, socket: &Arc<Socket>, done: Callback) {
 }
 
 fn verification(found: Verification) -> Vec<u8> {
-    let (differing, silent) = (json::array(&found.differing), json::array(&found.silent));
+    let differing = json::array(&found.differing);
+    let silent = json::array(&found.silent);
     json::object(&[("index", &found.index), ("differing", &differing), ("silent", &silent)]).into()
 }
 

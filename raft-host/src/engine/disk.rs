@@ -75,7 +75,8 @@ impl Disk {
         let (records, _) = open_group(&folder, HOST_GROUP)?;
         let HostRecords { owner, own, refusal, others } = HostRecords::read(&records)?;
         let id = FolderId(folder.identity());
-        let (mut identities, mut founder) = (BTreeMap::new(), None);
+        let mut identities = BTreeMap::new();
+        let mut founder = None;
         for group in folder.groups().into_iter().map(GroupId).filter(|group| *group != HOST_GROUP) {
             let stored = GroupRecords::read(&folder.group(group.0)?)?;
             if let Some(member_identity) = stored.member_identity {
@@ -159,7 +160,8 @@ impl Disk {
     /// raises the data folder's epoch counter, so other hosts can detect that an earlier copy of
     /// the folder is outdated.
     pub(crate) const fn request_sync_for_promise(&mut self) {
-        (self.needs_sync, self.has_promise) = (true, true);
+        self.needs_sync = true;
+        self.has_promise = true;
     }
 
     pub(crate) const fn needs_sync(&self) -> bool {

@@ -54,7 +54,8 @@ struct Entry {
 impl Entry {
     fn status(&self, contacts: &Contacts, engine: &EngineState) -> Status {
         let mut status = Status::clone(&self.status);
-        (status.applied, status.commands) = (self.applied, self.commands);
+        status.applied = self.applied;
+        status.commands = self.commands;
         status.commit = status.commit.max(status.applied);
         status.last = status.last.max(status.commit);
         let age = contacts.now.saturating_sub(self.published);
@@ -64,8 +65,12 @@ impl Entry {
             member.last_contact = member.last_contact.map(|ago| latest.min(ago + age));
         }
         if engine.is_stalled || engine.failure.is_some() {
-            (status.leader, status.is_ready) = (None, false);
-            status.members.iter_mut().for_each(|member| (member.lag, member.health) = (None, None));
+            status.leader = None;
+            status.is_ready = false;
+            for member in &mut status.members {
+                member.lag = None;
+                member.health = None;
+            }
         }
         if let Some(reason) = &engine.failure {
             status.stopped.get_or_insert_with(|| reason.clone());
@@ -83,7 +88,9 @@ impl SharedStatus {
         if let Some(entry) = contents.groups.get_mut(&group)
             && let Some(old) = Arc::get_mut(&mut entry.status)
         {
-            (entry.published, entry.applied, entry.commands) = (published, applied, commands);
+            entry.published = published;
+            entry.applied = applied;
+            entry.commands = commands;
             return Some(std::mem::replace(old, status));
         }
         let entry = Entry { status: Arc::new(status), published, applied, commands };
@@ -93,7 +100,8 @@ impl SharedStatus {
 
     pub(super) fn set_applied(&self, group: u64, applied: u64, commands: u64) {
         if let Some(entry) = lock(&self.0).groups.get_mut(&group) {
-            (entry.applied, entry.commands) = (applied, commands);
+            entry.applied = applied;
+            entry.commands = commands;
         }
     }
 
@@ -114,7 +122,8 @@ impl SharedStatus {
 
     pub(super) fn set_host(&self, host: Metrics, contacts: Contacts) {
         let mut contents = lock(&self.0);
-        (contents.host, contents.contacts) = (host, Arc::new(contacts));
+        contents.host = host;
+        contents.contacts = Arc::new(contacts);
     }
 
     /// Records that the engine has stopped or exited. All statuses then show their group as
@@ -151,7 +160,8 @@ impl SharedStatus {
     pub(crate) fn metrics(&self) -> Metrics {
         let contents = lock(&self.0);
         let mut entries: Vec<Entry> = contents.groups.values().cloned().collect();
-        let (host, contacts) = (contents.host.clone(), Arc::clone(&contents.contacts));
+        let host = contents.host.clone();
+        let contacts = Arc::clone(&contents.contacts);
         let engine = contents.engine.clone();
         // Release the lock, so that the engine does not wait while the statuses are copied.
         drop(contents);

@@ -65,7 +65,8 @@ impl Space {
     pub(crate) fn on_sync(&mut self, folder: &Folder) {
         let is_short = folder.is_space_short();
         self.is_survey_due |= is_short != self.is_short;
-        (self.is_short, self.allocated) = (is_short, folder.allocated_bytes());
+        self.is_short = is_short;
+        self.allocated = folder.allocated_bytes();
         self.growth += SECTOR_BYTES;
     }
 
@@ -169,7 +170,11 @@ impl Space {
         self.free = usage.free_bytes.unwrap_or(u64::MAX);
         self.free_without_log = usage.free_without_log();
         self.spare = self.free.saturating_sub(usage.snapshot_room().max(claimed));
-        (self.claimed, self.growth, self.last_survey) = (claimed, 0, now);
-        (self.is_tight, self.is_survey_due, self.has_snapshot_failed) = (is_tight, false, false);
+        self.claimed = claimed;
+        self.growth = 0;
+        self.last_survey = now;
+        self.is_tight = is_tight;
+        self.is_survey_due = false;
+        self.has_snapshot_failed = false;
     }
 }

@@ -37,7 +37,8 @@ pub struct BackupInfo {
 /// followed by other bytes or in a newer format. Returns
 /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when reading `from` fails.
 pub fn check_backup(from: &mut dyn Read) -> Result<BackupInfo, Error> {
-    let (mut backup, mut state_bytes) = (Unread::new(from)?.open()?, 0);
+    let mut backup = Unread::new(from)?.open()?;
+    let mut state_bytes = 0;
     backup.copy(|block| {
         state_bytes += block.len() as u64;
         Ok(())

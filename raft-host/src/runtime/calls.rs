@@ -204,7 +204,8 @@ impl Inner {
     /// instead of dropping them, because they may own application closures.
     fn dequeue_late(&mut self, before: Duration) -> Vec<Operation> {
         use OperationKind::{Cancel, ProposeOnce, Read, WaitForNewer, WatchLeadership};
-        let (mut kept, mut new_places) = (0, vec![0]);
+        let mut kept = 0;
+        let mut new_places = vec![0];
         self.requests.retain(|it| {
             let stays =
                 it.deadline >= before || !matches!(it.what, Ask::Propose(..) | Ask::Read(_));
@@ -266,7 +267,9 @@ impl Calls {
         let slot = &mut inner.slots[place as usize];
         // Skip zero when `uses` wraps around, so that no call has the number zero.
         slot.uses = slot.uses.wrapping_add(1).max(1);
-        (slot.deadline, slot.group, slot.is_for_pending) = (deadline, group, is_for_pending);
+        slot.deadline = deadline;
+        slot.group = group;
+        slot.is_for_pending = is_for_pending;
         slot.callback = Some(callback);
         let call = u64::from(slot.uses) << 32 | u64::from(place);
         let request = request(call);
@@ -301,7 +304,8 @@ impl Calls {
     /// Moves the newly queued requests into `out`, which must be empty.
     pub(crate) fn take_requests(&self, out: &mut Vec<Request>) {
         let mut inner = lock(&self.inner);
-        (inner.is_asleep, inner.due_operations) = (false, inner.operations.len());
+        inner.is_asleep = false;
+        inner.due_operations = inner.operations.len();
         std::mem::swap(&mut inner.requests, out);
     }
 
@@ -338,7 +342,9 @@ impl Calls {
             inner = waited.unwrap_or_else(PoisonError::into_inner).0;
         }
         let have_come = inner.expected_writes == 0;
-        (inner.answered_writes, inner.expected_writes, inner.waits_for_writes) = (0, 0, false);
+        inner.answered_writes = 0;
+        inner.expected_writes = 0;
+        inner.waits_for_writes = false;
         must_wait.then_some(have_come)
     }
 
@@ -386,7 +392,8 @@ impl Calls {
     /// before any later call. Without resigning, the member could continue to lead in the same
     /// term, and a leader-only task could start twice in that term.
     pub(crate) fn end_terms(&self) -> Vec<Reply> {
-        let (mut inner, mut replies) = (lock(&self.inner), Vec::new());
+        let mut inner = lock(&self.inner);
+        let mut replies = Vec::new();
         for (call, kind) in inner.find(|slot| matches!(slot.kind, Kind::LeadershipWatch(1..))) {
             if let (Kind::LeadershipWatch(term), Some(receiver)) = (kind, inner.take(call)) {
                 let resign = OperationKind::Resign { term, has_failed: false };
@@ -455,7 +462,8 @@ mod tests {
             calls.start(1, deadline, Box::new(drop), |call| Call::Operation(watch(call)));
         }
         calls.expire(Duration::from_secs(2), "late");
-        let (mut requests, mut operations) = (Vec::new(), Vec::new());
+        let mut requests = Vec::new();
+        let mut operations = Vec::new();
         calls.take_requests(&mut requests);
         calls.take_operations(&mut operations);
         let places: Vec<usize> = operations.iter().map(|it| it.requests_before).collect();

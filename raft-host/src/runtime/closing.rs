@@ -87,7 +87,8 @@ impl Threads {
     /// Joins the threads that have ended, and returns the kinds of the threads that are still
     /// running.
     pub(super) fn reap(&self) -> Vec<ThreadKind> {
-        let (_joining, mut running) = (lock(&self.joining), lock(&self.running));
+        let _joining = lock(&self.joining);
+        let mut running = lock(&self.running);
         let ended: Vec<_> = running.extract_if(.., |(_, thread)| thread.is_finished()).collect();
         let kinds = running.iter().map(|(kind, _)| *kind).collect();
         drop(running);
@@ -162,7 +163,8 @@ impl Link {
 
     fn wait_for_threads(&self) -> Result<(), Error> {
         let delivered = || self.events.delivered();
-        let (mut seen, mut last_progress) = (delivered(), Instant::now());
+        let mut seen = delivered();
+        let mut last_progress = Instant::now();
         loop {
             let running = self.threads.reap();
             // If closing hangs, the error blames the first kind of thread in this list that is
@@ -180,7 +182,8 @@ impl Link {
             ];
             let Some(kind) = order.into_iter().find(|kind| running.contains(kind)) else { break };
             if seen != delivered() {
-                (seen, last_progress) = (delivered(), Instant::now());
+                seen = delivered();
+                last_progress = Instant::now();
             }
             if last_progress.elapsed() > HANG_TIMEOUT {
                 // The message must not suggest calling `close` again, because in C the first call

@@ -135,7 +135,9 @@ impl Connection {
             && self.write_failure.is_none()
             && let Err(cause) = write(&mut self.stream)
         {
-            (self.write_failure, self.is_ending, self.is_readable) = (Some(cause), true, true);
+            self.write_failure = Some(cause);
+            self.is_ending = true;
+            self.is_readable = true;
         }
     }
 

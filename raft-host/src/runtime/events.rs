@@ -82,7 +82,8 @@ impl Events {
 pub(super) fn start(link: &Arc<Link>, on_event: Option<OnEvent>) -> io::Result<()> {
     link.spawn(ThreadKind::Events, move |link| {
         loop {
-            let (has_ended, events) = (link.has_ended(), &link.events);
+            let has_ended = link.has_ended();
+            let events = &link.events;
             for event in events.take().take_while(|_| link.may_deliver_events()) {
                 let Some(on_event) = &on_event else { break };
                 // Ignore a panic in the application's event handler, so that the event thread keeps

@@ -48,8 +48,8 @@ impl GroupCommit {
         } else if have_come {
             self.next_pause = 0;
         } else {
-            (self.pause, self.next_pause) =
-                (self.next_pause, MAX_PAUSE.min(2 * self.next_pause + 1));
+            self.pause = self.next_pause;
+            self.next_pause = MAX_PAUSE.min(2 * self.next_pause + 1);
         }
     }
 }
@@ -61,7 +61,8 @@ mod tests {
     use crate::runtime::calls::Call;
 
     fn write(calls: &Calls, count: usize) {
-        let (deadline, what) = (Duration::MAX, || Ask::Propose(CommandKind::Plain, Vec::new()));
+        let deadline = Duration::MAX;
+        let what = || Ask::Propose(CommandKind::Plain, Vec::new());
         for _ in 0..count {
             let request = |call| Call::Request(Request { group: 1, call, deadline, what: what() });
             calls.start(1, deadline, Box::new(drop), request);
@@ -97,7 +98,9 @@ mod tests {
 
     #[test]
     fn group_commit_backs_off_when_its_waits_for_further_writes_time_out() {
-        let (calls, mut group_commit, mut waits) = (Calls::default(), GroupCommit::default(), 0);
+        let calls = Calls::default();
+        let mut group_commit = GroupCommit::default();
+        let mut waits = 0;
         for _ in 0..1000 {
             answer_writes(&calls, MIN_WRITES);
             waits += u32::from(group_commit.pause == 0);

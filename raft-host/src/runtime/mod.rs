@@ -70,7 +70,8 @@ impl Runtime {
         let Setup { options, listen, identity, warnings } = setup;
         let text = |error: std::io::Error| Error::stopped(error.to_string());
         let listener = Listener::bind(options.listen_address().unwrap_or_default(), &listen)?;
-        let (address, poll) = (listener.address, Poll::new().map_err(text)?);
+        let address = listener.address;
+        let poll = Poll::new().map_err(text)?;
         let waker = Waker::new(poll.registry(), sockets::WAKER).map_err(text)?;
         let own_address = options.address_for_others(address);
         let mut engine = Engine::new(&options, folder, &own_address, random())?;

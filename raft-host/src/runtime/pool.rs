@@ -218,11 +218,13 @@ impl Pool {
     pub(super) fn lend(&self, mut driver: Box<Driver>, link: &Arc<Link>) -> Option<Box<Driver>> {
         let mut state = lock(&self.state);
         state.inline.extend(driver.take_tasks().filter_map(|task| link.single.take(task)));
-        (state.parked, state.loans) = (Some(driver), state.loans + 1);
+        state.parked = Some(driver);
+        state.loans = state.loans + 1;
         if std::mem::take(&mut state.is_watch_asleep) {
             self.has_loan.notify_one();
         }
-        let (number, mut tasks) = (state.loans, 0);
+        let number = state.loans;
+        let mut tasks = 0;
         while let Some(task) = state.inline.pop_front() {
             let lane = task.lane;
             if !state.may_lend_to(lane) || state.lanes.contains_key(&lane) {
@@ -250,7 +252,8 @@ impl Pool {
 
     /// The main loop of a pool thread.
     fn work(&self, link: &Arc<Link>) {
-        let (mut state, mut has_timed_out) = (lock(&self.state), false);
+        let mut state = lock(&self.state);
+        let mut has_timed_out = false;
         loop {
             state.is_worker_starting = false;
             if state.has_free_driver()
@@ -259,13 +262,15 @@ impl Pool {
                 self.try_wake_worker(&mut state, link);
                 drop(state);
                 driver.drive(link);
-                (state, has_timed_out) = (lock(&self.state), false);
+                state = lock(&self.state);
+                has_timed_out = false;
             } else if state.has_free_lane()
                 && let Some(lane) = state.ready.pop_front()
             {
                 state.busy += 1;
                 self.try_wake_worker(&mut state, link);
-                (state, has_timed_out) = (self.run_lane(state, lane, link), false);
+                state = self.run_lane(state, lane, link);
+                has_timed_out = false;
             } else if has_timed_out || link.has_ended() {
                 state.threads -= 1;
                 return;
@@ -273,7 +278,8 @@ impl Pool {
                 state.idle += 1;
                 let woken = self.has_work.wait_timeout(state, IDLE_TIMEOUT);
                 let (guard, timeout) = woken.unwrap_or_else(PoisonError::into_inner);
-                (state, has_timed_out) = (guard, timeout.timed_out());
+                state = guard;
+                has_timed_out = timeout.timed_out();
                 state.idle -= 1;
             }
         }
@@ -320,7 +326,9 @@ impl Pool {
         }
         self.try_wake_worker(&mut state, link);
         let is_quiet = state.loans == last.loans && state.parked.is_none();
-        (last.loan, last.loans, state.is_watch_asleep) = (state.loan, state.loans, is_quiet);
+        last.loan = state.loan;
+        last.loans = state.loans;
+        state.is_watch_asleep = is_quiet;
         if !link.has_ended() {
             drop(self.has_loan.wait_timeout(state, if is_quiet { pause } else { SLOW }));
         }
@@ -367,8 +375,10 @@ fn take_over(state: &mut State, loan: Loan, is_slow: bool) {
     let now = Instant::now();
     let began = now.checked_sub(SLOW).filter(|_| is_slow).unwrap_or(now);
     let lane = state.lanes.entry(loan.lane).or_default();
-    (lane.is_scheduled, lane.running) = (true, Some((began, loan.method)));
-    (state.loan, state.busy) = (None, state.busy + 1);
+    lane.is_scheduled = true;
+    lane.running = Some((began, loan.method));
+    state.loan = None;
+    state.busy = state.busy + 1;
     for task in std::mem::take(&mut state.inline) {
         let has_worker = state.busy < MAX_WORKERS && task.lane.purpose != Purpose::Wake;
         if has_worker || task.lane == loan.lane {
@@ -386,7 +396,8 @@ fn report(lane: Lane, method: Option<Method>, verb: &str, time: Duration, link: 
         // Do not warn about a slow snapshot task, because it does not delay commands or reads.
         Purpose::Snapshot => return,
     };
-    let (what, seconds) = (describe(method), time.as_secs_f64());
+    let what = describe(method);
+    let seconds = time.as_secs_f64();
     let reason = format!("{what} {verb} {seconds:.1} s: the group's {waiting} wait for it");
     link.report(Event::Warning { group: lane.group, reason });
 }

@@ -76,7 +76,8 @@ fn in_members(host: u64, text: &str, cause: &str) -> String {
 /// Resolves the listen address. Also returns a warning if other machines cannot reach it.
 fn resolve_listen(options: &Options) -> Result<(Vec<SocketAddr>, Option<String>), Error> {
     let text = options.listen_address().ok_or_else(|| {
-        let (id, members) = (options.id, options.members.keys());
+        let id = options.id;
+        let members = options.members.keys();
         Error::misuse(format!(
             "the options do not say where to listen: `id` is {id}, which is not among the \
              `members` {members:?}: correct `id`, or set `listen` for a host that is to be added"

@@ -101,7 +101,8 @@ impl Single {
             return;
         }
         progress.last_report = Some(Instant::now());
-        let (what, seconds) = (describe(method), began.elapsed().as_secs_f64());
+        let what = describe(method);
+        let seconds = began.elapsed().as_secs_f64();
         let reason = format!(
             "{what} has been running for {seconds:.1} s: all groups wait for it, because of the \
              option `single_thread`"

@@ -89,7 +89,8 @@ impl Sockets {
     /// Waits until socket events arrive or the deadline `until` passes, and reports the events to
     /// the engine.
     pub(super) fn wait(&mut self, engine: &mut Engine, until: Duration) -> io::Result<()> {
-        let (now, until) = (self.link.now(), self.next_accept.map_or(until, |at| at.min(until)));
+        let now = self.link.now();
+        let until = self.next_accept.map_or(until, |at| at.min(until));
         let is_busy = until <= now
             || !self.ended.is_empty()
             || self.connections.values().any(|it| it.is_readable && it.is_connected)
@@ -171,7 +172,8 @@ impl Sockets {
             if turn == 0 {
                 self.renew_certificate();
             }
-            let (number, descriptor) = (engine.on_accepted(), descriptor_number(&socket));
+            let number = engine.on_accepted();
+            let descriptor = descriptor_number(&socket);
             let origin = Origin::Accepted { ip: from.ip() };
             let tls = self.identity.as_ref().map(Identity::server).transpose();
             let added = tls.and_then(|tls| {
@@ -215,7 +217,8 @@ impl Sockets {
     }
 
     fn add(&mut self, number: u64, mut stream: Stream, origin: Origin) -> Result<(), String> {
-        let (token, interest) = (Token(number as usize), Interest::READABLE | Interest::WRITABLE);
+        let token = Token(number as usize);
+        let interest = Interest::READABLE | Interest::WRITABLE;
         let registered = self.poll.registry().register(&mut *stream.socket, token, interest);
         registered.map_err(|error| error.to_string())?;
         self.connections.insert(number, Connection::new(stream, origin));

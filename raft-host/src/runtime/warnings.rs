@@ -31,7 +31,8 @@ mod tests {
 
     #[test]
     fn warnings_are_rate_limited_per_topic_and_the_number_of_topics_is_capped() {
-        let (mut warnings, start) = (Warnings::default(), Duration::ZERO);
+        let mut warnings = Warnings::default();
+        let start = Duration::ZERO;
         assert!(warnings.is_due("a", start) && !warnings.is_due("a", REPEAT_AFTER / 2));
         let others = (0..1000).filter(|topic| warnings.is_due(&topic.to_string(), start));
         assert_eq!(others.count(), MAX_TOPICS - 1);

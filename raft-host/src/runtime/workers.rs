@@ -55,7 +55,8 @@ pub(super) fn start_watch(
 ) -> io::Result<()> {
     let reason = overdue_reason(election_timeout);
     link.spawn(ThreadKind::Watch, move |link| {
-        let (mut watch_state, mut next_check) = (WatchState::default(), Duration::ZERO);
+        let mut watch_state = WatchState::default();
+        let mut next_check = Duration::ZERO;
         let mut stall = Stall::new(election_timeout);
         while !link.has_ended() {
             let now = link.now();

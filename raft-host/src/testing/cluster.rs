@@ -68,7 +68,8 @@ const fn host_of(member: u64) -> usize {
 
 impl Cluster {
     pub(super) fn new(seed: u64, size: u64, referee: Arc<Mutex<Referee>>) -> Self {
-        let (world, members) = (World::new(seed, size as usize), (0..size).map(|_| None).collect());
+        let world = World::new(seed, size as usize);
+        let members = (0..size).map(|_| None).collect();
         Self { world, referee, members, answers: Vec::new() }
     }
 
@@ -130,11 +131,13 @@ impl Cluster {
         options.allow_unencrypted_network = true;
         // Snapshot often, so that a member that misses a few commands needs a snapshot.
         options.snapshot_entries = self.world.random.between(4, 40);
-        (options.log.segment_bytes, options.log.reserve_bytes) = (64 << 10, 64 << 10);
+        options.log.segment_bytes = 64 << 10;
+        options.log.reserve_bytes = 64 << 10;
         let shared_status = self.world.start(host_of(id), &options)?.shared_status();
         let mut link = Link::new(&options, (address_text(id), ""), shared_status, None);
         link.port = Some(port);
-        let (link, replies) = (Arc::new(link), BTreeMap::new());
+        let link = Arc::new(link);
+        let replies = BTreeMap::new();
         let member = Member { link: Arc::clone(&link), last_job: 0, last_call: 0, replies };
         self.members[host_of(id)] = Some(member);
         Ok(link)
@@ -160,7 +163,8 @@ impl Cluster {
             return reply.send(Err(Error::stopped(reason)));
         };
         member.last_call += 1;
-        let (host, call) = (host_of(id), member.last_call);
+        let host = host_of(id);
+        let call = member.last_call;
         member.replies.insert(call, reply);
         let now = self.world.clock(host);
         let deadline = now + timeout.min(MAX_TIMEOUT);

@@ -25,7 +25,8 @@ pub(super) fn run_turn(harness: &mut impl Harness, host: usize) {
     let state = &mut world.hosts[host];
     let has_calls = !state.requests.is_empty() || !state.operations.is_empty();
     let wait = if has_calls { 0 } else { wait.try_into().unwrap_or(u64::MAX) };
-    (state.turn_at, state.busy_until) = (world.now.saturating_add(wait.max(1)), end);
+    state.turn_at = world.now.saturating_add(wait.max(1));
+    state.busy_until = end;
     state.engine = Some(engine);
 }
 
@@ -68,7 +69,8 @@ impl<H: Harness> Turn<'_, H> {
     fn reach(&mut self, connection: u64, event: fn(End) -> Event<H::Event>) -> Option<End> {
         let end = self.end(connection);
         let other = self.harness.world().network.other(end)?;
-        let (now, latency) = (self.moment(), self.harness.latency(self.host, other.0));
+        let now = self.moment();
+        let latency = self.harness.latency(self.host, other.0);
         let world = self.harness.world();
         let arrival = world.network.arrival(other, now, latency);
         world.add_at(arrival, event(other));

@@ -29,7 +29,9 @@ impl Cluster {
         let is_spare = healthy.len() > all.len() / 2 + 1;
         let leader = self.leader().filter(|_| self.world.random.percent(50));
         let victim = leader.unwrap_or_else(|| self.world.random.pick(&all));
-        let (mut snapshot, mut restarts, mut is_doomed) = (None, Vec::new(), false);
+        let mut snapshot = None;
+        let mut restarts = Vec::new();
+        let mut is_doomed = false;
         let is_stuck = healthy.len() <= all.len() / 2;
         match if is_stuck { 0 } else { self.world.random.between(0, 100) } {
             0..12 => {
@@ -39,7 +41,10 @@ impl Cluster {
             }
             12..20 if is_spare => self.cut(victim),
             20..28 if is_spare => is_doomed = true,
-            28..38 => (snapshot, restarts) = (Some(victim), vec![victim]),
+            28..38 => {
+                snapshot = Some(victim);
+                restarts = vec![victim];
+            }
             38..42 => restarts.push(victim),
             42..44 => {
                 all.iter().for_each(|member| self.crash(*member));
@@ -56,7 +61,8 @@ impl Cluster {
             let after = pause + self.world.random.between(1, 2 * MILLIS);
             self.world.add(after, Crash(victim));
         }
-        let (client, number) = (self.world.random.pick(&healthy), self.world.random.next());
+        let client = self.world.random.pick(&healthy);
+        let number = self.world.random.next();
         Step { snapshot, restarts, pause, client, number }
     }
 }

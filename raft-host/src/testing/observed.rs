@@ -76,7 +76,8 @@ impl Observed {
         referee: Arc<Mutex<Referee>>,
         compare_results: bool,
     ) -> Self {
-        let (restored, has_read) = (None, Cell::new(false));
+        let restored = None;
+        let has_read = Cell::new(false);
         Self { subject, member, referee, compare_results, index: 0, restored, has_read, version: 1 }
     }
 
@@ -96,7 +97,8 @@ impl Observed {
                 Some((Value::new(&digest), Value::new(deadline.as_bytes())))
             }
             Err(error) => {
-                let (member, index) = (self.member, self.index);
+                let member = self.member;
+                let index = self.index;
                 let reason = format!(
                     "`save` or the digest of member {member} failed after command {index}: {error}"
                 );
@@ -110,8 +112,11 @@ impl Observed {
     /// are empty.
     fn observation(&self) -> Option<Observation> {
         let (state, deadline) = self.look()?;
-        let (member, restored, has_read) = (self.member, self.restored, self.has_read.get());
-        let (command, result) = Default::default();
+        let member = self.member;
+        let restored = self.restored;
+        let has_read = self.has_read.get();
+        let command = Default::default();
+        let result = Default::default();
         Some(Observation { member, restored, has_read, command, result, state, deadline })
     }
 
@@ -247,7 +252,8 @@ impl StateMachine for Observed {
     }
 
     fn freeze(&self) -> Option<Frozen> {
-        let (index, write) = (self.index, self.subject.machine().freeze()?);
+        let index = self.index;
+        let write = self.subject.machine().freeze()?;
         Some(Box::new(move |out| {
             out.write_all(&index.to_le_bytes())?;
             write(out)

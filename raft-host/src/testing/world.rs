@@ -105,7 +105,8 @@ impl<E> World<E> {
         let mut random = Random::new(seed);
         let host = |address| SimHost::new(address, SimDisk::new(random.next()));
         let hosts = (1..=hosts as u64).map(host).collect();
-        let (network, queue) = (Network::default(), BTreeMap::new());
+        let network = Network::default();
+        let queue = BTreeMap::new();
         Self { now: 0, random, network, hosts, queue, added: 0 }
     }
 
@@ -150,7 +151,9 @@ impl<E> World<E> {
     pub fn start(&mut self, host: usize, options: &Options) -> Result<&Engine, Error> {
         let engine = self.open(host, self.hosts[host].disk.clone(), options)?;
         let host = &mut self.hosts[host];
-        (host.started, host.turn_at, host.busy_until) = (Some(self.now), self.now, self.now);
+        host.started = Some(self.now);
+        host.turn_at = self.now;
+        host.busy_until = self.now;
         Ok(host.engine.insert(engine))
     }
 

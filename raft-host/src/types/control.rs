@@ -68,7 +68,8 @@ impl Contact {
     fn decode(bytes: &[u8]) -> Option<Self> {
         let text = str::from_utf8(bytes).ok()?.strip_prefix(FORMAT)?.strip_prefix('\n')?;
         let mut lines = text.strip_suffix('\n')?.split('\n').map(str::to_owned);
-        let (folder, socket) = (lines.next()?, lines.next()?);
+        let folder = lines.next()?;
+        let socket = lines.next()?;
         Some(Self { folder, socket, tool_secret: lines.next()?, host_secret: lines.next()? })
     }
 
@@ -167,7 +168,10 @@ impl Request {
     }
 
     fn decode(tag: u8, mut from: Take<'_>) -> Option<Self> {
-        let (first, second, timeout, text) = (from.u64()?, from.u64()?, from.u64()?, from.text()?);
+        let first = from.u64()?;
+        let second = from.u64()?;
+        let timeout = from.u64()?;
+        let text = from.text()?;
         let call = match tag {
             0 => Call::Status,
             1 => Call::AddMember(first, text),

@@ -101,7 +101,9 @@ impl Metrics {
         put(f, "member_lag_entries", "gauge", help, self.of_members(|member| member.lag))?;
         let states = self.groups.iter().flat_map(|status| {
             status.members.iter().filter_map(|member| {
-                let (group, host, state) = (status.group, member.host, member.health?.name());
+                let group = status.group;
+                let host = member.host;
+                let state = member.health?.name();
                 Some((format!("{{group=\"{group}\",host=\"{host}\",state=\"{state}\"}}"), 1))
             })
         });

@@ -106,7 +106,8 @@ mod tests {
 
     #[test]
     fn groups_that_wait_for_the_same_initial_members_print_one_log_line() {
-        let (mut filter, start) = (Filter::default(), Instant::now());
+        let mut filter = Filter::default();
+        let start = Instant::now();
         let mut lines = |hosts: &[u64], now| {
             let events =
                 (1..=100).map(|group| Event::WaitsForFounders { group, hosts: hosts.to_vec() });

@@ -48,7 +48,8 @@ impl Verification {
     #[must_use]
     pub fn decode(bytes: &[u8]) -> Self {
         let mut from = Take(bytes);
-        let (index, count) = (from.u64().unwrap_or(0), from.u64().unwrap_or(0));
+        let index = from.u64().unwrap_or(0);
+        let count = from.u64().unwrap_or(0);
         let mut hosts = std::iter::from_fn(|| from.u64());
         let differing = hosts.by_ref().take(count as usize).collect();
         Self { index, differing, silent: hosts.collect() }

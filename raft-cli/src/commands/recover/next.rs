@@ -80,7 +80,8 @@ pub(super) fn steps(
             .push(("On this host, add each host that should be a member again:".into(), additions));
     }
     for (host, groups) in left {
-        let (host, groups) = (super::host_name(host), named("group", &groups));
+        let host = super::host_name(host);
+        let groups = named("group", &groups);
         let text = format!(
             "Add this host to {groups} on {host}: `recover continue` on that host prints the \
              command."

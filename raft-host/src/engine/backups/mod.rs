@@ -105,7 +105,8 @@ mod tests {
 
     #[test]
     fn restored_group_gets_a_higher_term_based_on_the_clock() {
-        let (now, second) = (1_800_000_000_000_000, 1_000_000);
+        let now = 1_800_000_000_000_000;
+        let second = 1_000_000;
         let first = raised_term(Term(7), now);
         assert_eq!(first, Term(now));
         assert_eq!(raised_term(first, 0), Term(now + TERM_STEP));

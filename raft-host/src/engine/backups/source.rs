@@ -30,7 +30,8 @@ impl Source {
             if stored.is_empty() {
                 return Ok(None);
             }
-            let (position, snapshot) = (stored.position, storage.open_snapshot(&stored)?);
+            let position = stored.position;
+            let snapshot = storage.open_snapshot(&stored)?;
             let term = storage.initial_state()?.0.term.max(position.term);
             let header = Header { group, position, term, time, bytes: snapshot.bytes() };
             Ok(Some(Self { header, snapshot }))

@@ -359,7 +359,9 @@ impl Proposals {
         part: Bytes,
     ) -> Option<Forwarded> {
         if term != self.seen_term {
-            (self.seen_term, self.seen, self.refused) = (term, BTreeMap::new(), VecDeque::new());
+            self.seen_term = term;
+            self.seen = BTreeMap::new();
+            self.refused = VecDeque::new();
         }
         let Part { origin, first, .. } = Part::check(&part)?;
         let forwarded = Forwarded { sender, origin, first, part };
@@ -508,7 +510,9 @@ impl Proposals {
     /// Frees the buffers if no command waits.
     pub(crate) fn shrink(&mut self) {
         if self.bytes() == 0 && self.forwarded.is_empty() {
-            (self.queue, self.in_flight, self.forwarded) = Default::default();
+            self.queue = VecDeque::new();
+            self.in_flight = VecDeque::new();
+            self.forwarded = Vec::new();
         }
     }
 
@@ -557,7 +561,8 @@ mod tests {
     const SENDER: Endpoint = Endpoint { host: HostId(2), folder: FolderId(2) };
 
     fn proposal(call: u64) -> Proposal {
-        let (kind, command) = (Kind::Plain, vec![call as u8]);
+        let kind = Kind::Plain;
+        let command = vec![call as u8];
         Proposal::new(Some(CallId(call)), kind, command, Duration::from_secs(call))
     }
 
@@ -620,7 +625,8 @@ mod tests {
 
     #[test]
     fn a_batch_that_is_forwarded_twice_is_proposed_once() {
-        let (mut follower, mut leader) = (with_calls(1..4), Proposals::new(Origin(8)));
+        let mut follower = with_calls(1..4);
+        let mut leader = Proposals::new(Origin(8));
         let part = follower.next_to_forward(5, Duration::ZERO).unwrap();
         leader.on_forward(SENDER, 5, part);
         follower.forward_again();
@@ -644,7 +650,8 @@ mod tests {
             },
         ];
         for end in ends {
-            let (mut proposals, mut out) = (Proposals::new(Origin(7)), Outbox::default());
+            let mut proposals = Proposals::new(Origin(7));
+            let mut out = Outbox::default();
             proposals.push(Proposal { kind: Kind::InSession, ..proposal(1) });
             proposals.next_to_forward(5, Duration::ZERO);
             proposals.on_snapshot(5, &mut out);
@@ -659,7 +666,8 @@ mod tests {
     #[test]
     fn in_flight_membership_change_is_not_retried_after_a_snapshot_is_restored() {
         for kind in [Kind::AddMember, Kind::RemoveMember] {
-            let (mut proposals, mut out) = (Proposals::new(Origin(7)), Outbox::default());
+            let mut proposals = Proposals::new(Origin(7));
+            let mut out = Outbox::default();
             proposals.push(Proposal { kind, ..proposal(1) });
             proposals.next_to_forward(5, Duration::ZERO);
             proposals.on_snapshot(5, &mut out);

@@ -296,6 +296,7 @@ impl Reads {
         for caller in running.into_iter().chain(waiting.map(|query| query.caller)) {
             out.answer(caller, Err(error.clone()));
         }
-        (self.bytes, self.watches) = (0, 0);
+        self.bytes = 0;
+        self.watches = 0;
     }
 }

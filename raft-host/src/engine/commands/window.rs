@@ -121,10 +121,12 @@ impl Window {
     /// Estimates the fixed time cost per batch, by a linear fit through two batches of clearly
     /// different sizes.
     fn measure_overhead(&mut self, batch: (usize, Duration)) {
-        let ((few, short), (many, long)) = (batch.min(self.compared), batch.max(self.compared));
+        let (few, short) = batch.min(self.compared);
+        let (many, long) = batch.max(self.compared);
         if many * 2 >= few * 3 {
             let of_commands = long.saturating_sub(short).mul_f64(few as f64 / (many - few) as f64);
-            (self.compared, self.overhead) = (batch, short.min(long).saturating_sub(of_commands));
+            self.compared = batch;
+            self.overhead = short.min(long).saturating_sub(of_commands);
         }
     }
 
@@ -132,7 +134,9 @@ impl Window {
         self.size = self.size.min(FIRST_SIZE.max(self.peak * GROWTH));
         self.peak = in_flight;
         if is_queue_empty {
-            (self.busy, self.paces, self.commands) = Default::default();
+            self.busy = Duration::ZERO;
+            self.paces = Default::default();
+            self.commands = (0, 0);
         }
     }
 

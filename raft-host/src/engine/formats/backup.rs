@@ -48,7 +48,9 @@ impl Header {
     fn decode(from: &mut Take<'_>) -> Option<Self> {
         let group = GroupId(from.u64()?);
         let position = Position { term: Term(from.u64()?), index: Index(from.u64()?) };
-        let (term, time, bytes) = (Term(from.u64()?), from.u64()?, from.u64()?);
+        let term = Term(from.u64()?);
+        let time = from.u64()?;
+        let bytes = from.u64()?;
         let is_possible = group.0 > 0
             && (1..NUMBER_LIMIT).contains(&position.index.0)
             && (position.term.0..NUMBER_LIMIT).contains(&term.0);
@@ -144,7 +146,8 @@ pub(crate) fn write(
     };
     put(&mut [&MAGIC[..], &FORMAT.to_le_bytes()].concat())?;
     put(&mut header.encode())?;
-    let (mut block, mut left) = (Vec::new(), header.bytes);
+    let mut block = Vec::new();
+    let mut left = header.bytes;
     while left > 0 {
         block.resize(block_bytes(left), 0);
         snapshot.read_exact(&mut block).map_err(CopyError::Read)?;
@@ -193,7 +196,8 @@ impl<'a> Reader<'a> {
         }
         reader.take_part(HEADER_BYTES)?;
         let header = Header::decode(&mut Take(&reader.part)).ok_or(Defect::UnknownContents)?;
-        (reader.passed, reader.left) = (HEADER_BYTES, Some(header.bytes));
+        reader.passed = HEADER_BYTES;
+        reader.left = Some(header.bytes);
         Ok((header, reader))
     }
 
@@ -208,7 +212,8 @@ impl<'a> Reader<'a> {
     }
 
     fn take_part(&mut self, bytes: usize) -> io::Result<()> {
-        let (from, with_checksum) = (self.offset, bytes + size_of::<u32>());
+        let from = self.offset;
+        let with_checksum = bytes + size_of::<u32>();
         if self.fill(with_checksum)? < with_checksum {
             return Err(Defect::Cut { bytes: self.offset }.into());
         }
@@ -319,7 +324,8 @@ mod tests {
     #[test]
     fn swapped_blocks_are_rejected() {
         let mut whole = backup(&noise(2 * BLOCK_BYTES));
-        let (start, block) = (MAGIC.len() + HEADER_BYTES + 12, BLOCK_BYTES + 4);
+        let start = MAGIC.len() + HEADER_BYTES + 12;
+        let block = BLOCK_BYTES + 4;
         whole[start..start + 2 * block].rotate_left(block);
         assert!(matches!(read(&whole), Err(Defect::Damaged { .. })));
     }

@@ -237,7 +237,8 @@ impl<'a> Command<'a> {
             }
             Kind::RemoveMember => Self::Members(Remove { host: HostId(from.u64()?) }),
             Kind::Register => {
-                let (member, folder) = (MemberId(from.u64()?), FolderId(from.u128()?));
+                let member = MemberId(from.u64()?);
+                let folder = FolderId(from.u128()?);
                 let address = take_text(&mut from)?;
                 let metadata = from.bytes().filter(|bytes| bytes.len() <= MAX_METADATA_BYTES);
                 Self::Members(Register { member, folder, address, metadata })
@@ -349,7 +350,9 @@ pub(crate) struct Part<'a> {
 impl<'a> Part<'a> {
     /// Decodes one host's batch of commands from the front of the input.
     pub(crate) fn take(from: &mut Take<'a>) -> Option<Self> {
-        let (origin, first, count) = (Origin(from.u64()?), from.u64()?, from.u32()?);
+        let origin = Origin(from.u64()?);
+        let first = from.u64()?;
+        let count = from.u32()?;
         let commands = Take(from.bytes()?);
         // Check the command count against the input size, because the count later determines the
         // size of an allocation.

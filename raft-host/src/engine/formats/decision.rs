@@ -101,7 +101,8 @@ impl Decision {
             REPLACE => Some(Self::Replace(MemberId(from.u64()?))),
             KEEP => Some(Self::Keep(MemberId(from.u64()?))),
             RECOVER => {
-                let (member, host) = (MemberId(from.u64()?), HostId(from.u64()?));
+                let member = MemberId(from.u64()?);
+                let host = HostId(from.u64()?);
                 Some(Self::Recover(member, Endpoint { host, folder: FolderId(from.u128()?) }))
             }
             _ => None,

@@ -309,8 +309,8 @@ impl Frame {
             HELLO => Self::Hello(Hello::take(&mut from)?),
             WELCOME => Self::Welcome,
             REFUSED => {
-                let (number, kinds) =
-                    (from.u8()?, [RefusalKind::OldCopy, RefusalKind::OtherCluster]);
+                let number = from.u8()?;
+                let kinds = [RefusalKind::OldCopy, RefusalKind::OtherCluster];
                 let kind = kinds.into_iter().find(|kind| *kind as u8 == number);
                 Self::Refused { kind: kind.unwrap_or(RefusalKind::WrongPeer), reason: from.text()? }
             }
@@ -410,7 +410,8 @@ impl GroupFrame {
             RAFT => Self::Raft(rest(body, from)),
             FORWARD => Self::Forward { term: from.u64()?, part: rest(body, from) },
             NOT_PROPOSED => {
-                let (first, reason) = (from.u64()?, take_text(&mut from)?);
+                let first = from.u64()?;
+                let reason = take_text(&mut from)?;
                 Self::NotProposed { first, reason, origin: from.u64().map(Origin) }
             }
             INVITE => Self::Invite { member: MemberId(from.u64()?) },
@@ -449,7 +450,9 @@ mod tests {
     use crate::engine::ids::{FolderId, GroupIdentity, HostId};
 
     fn all() -> Vec<Frame> {
-        let (group, identity, member) = (GroupId(6), GroupIdentity(7), MemberId(13));
+        let group = GroupId(6);
+        let identity = GroupIdentity(7);
+        let member = MemberId(13);
         let tag = GroupTag { group, identity };
         let hello = Hello { time: Some(5), groups: vec![tag], ..Hello::example() };
         let incarnation = hello.incarnation;
@@ -531,7 +534,8 @@ mod tests {
         let mut bytes = BytesMut::new();
         all().iter().for_each(|frame| frame.put(&mut bytes));
         for size in [1, 7, bytes.len()] {
-            let (mut input, mut got) = (BytesMut::new(), Vec::new());
+            let mut input = BytesMut::new();
+            let mut got = Vec::new();
             for piece in bytes.chunks(size) {
                 input.extend_from_slice(piece);
                 while let Some(frame) = Frame::take(&mut input, MAX_FRAME_BYTES).unwrap() {

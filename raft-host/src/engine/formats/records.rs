@@ -65,7 +65,8 @@ impl Incarnation {
     }
 
     pub(crate) fn take(from: &mut Take<'_>) -> Option<Self> {
-        let (folder, start) = (FolderId(from.u128()?), from.u64()?);
+        let folder = FolderId(from.u128()?);
+        let start = from.u64()?;
         Some(Self { folder, start, nonce: from.u64()?, epoch: from.u64()? })
     }
 }
@@ -134,7 +135,8 @@ impl HostRecords {
     pub(crate) fn lift_refusal(storage: &GroupStorage) -> Result<(), Error> {
         const JUMP: u64 = 1 << 48;
         if let Some(own) = Self::read(storage)?.own {
-            let (start, epoch) = (own.start.saturating_add(JUMP), own.epoch.saturating_add(JUMP));
+            let start = own.start.saturating_add(JUMP);
+            let epoch = own.epoch.saturating_add(JUMP);
             Self::write_own(storage, Incarnation { start, epoch, ..own })?;
         }
         storage.write_records(&[(REFUSAL, &[])])
@@ -273,7 +275,8 @@ pub(crate) struct GroupRecords {
 
 impl GroupRecords {
     pub(crate) fn read(storage: &GroupStorage) -> Result<Self, Error> {
-        let (mut records, mut is_new) = (Self::default(), false);
+        let mut records = Self::default();
+        let mut is_new = false;
         for (key, record) in storage.records()? {
             let mut from = Take(&record);
             match key {
@@ -310,8 +313,9 @@ impl GroupRecords {
     /// Writes these records to `storage`, replacing the stored ones. The flags `is_restoring` and
     /// `is_given_up` are not written.
     pub(crate) fn write(&self, storage: &GroupStorage) -> Result<(), Error> {
-        let (mut member_identity, mut tombstones, mut objection) =
-            (Vec::new(), Vec::new(), Vec::new());
+        let mut member_identity = Vec::new();
+        let mut tombstones = Vec::new();
+        let mut objection = Vec::new();
         self.member_identity.iter().for_each(|own| own.put(&mut member_identity));
         self.tombstones.iter().for_each(|old| old.put(&mut tombstones));
         let mut claims = Vec::new();

@@ -58,7 +58,9 @@ pub(crate) struct LastRecovery {
 impl LastRecovery {
     pub(crate) fn read(storage: &GroupStorage) -> Result<Option<Self>, Error> {
         read(storage, LAST_RECOVERY, |from| {
-            let (own_report, others, starts) = (from.text()?, from.u64()?, from.u64()?);
+            let own_report = from.text()?;
+            let others = from.u64()?;
+            let starts = from.u64()?;
             Some(Self { own_report, others, starts, set_aside: take_text(from)? })
         })
     }
@@ -90,7 +92,8 @@ pub(crate) struct Continued {
 impl Continued {
     pub(crate) fn read(storage: &GroupStorage) -> Result<Option<Self>, Error> {
         read(storage, RECOVERED, |from| {
-            let (kept, appended) = (Index(from.u64()?), Index(from.u64()?));
+            let kept = Index(from.u64()?);
+            let appended = Index(from.u64()?);
             Some(Self { kept, appended, starts: from.u64()? })
         })
     }

@@ -107,7 +107,9 @@ impl Failed {
     }
 
     fn take(from: &mut Take<'_>) -> Option<Self> {
-        let (command, entry, place) = (from.u64()?, Index(from.u64()?), from.u32()?);
+        let command = from.u64()?;
+        let entry = Index(from.u64()?);
+        let place = from.u32()?;
         Some(Self { command, entry, place, reason: from.text()? })
     }
 

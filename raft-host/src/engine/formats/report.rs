@@ -66,7 +66,9 @@ impl History {
     }
 
     pub(super) fn take(from: &mut Take<'_>) -> Option<Self> {
-        let (member, commands, is_idle) = (MemberId(from.u64()?), from.u64()?, from.u8()? == 1);
+        let member = MemberId(from.u64()?);
+        let commands = from.u64()?;
+        let is_idle = from.u8()? == 1;
         Some(Self { member, commands, is_idle, skipped: take_skipped(from)? })
     }
 }
@@ -95,10 +97,15 @@ impl Report {
     }
 
     pub(super) fn take(from: &mut Take<'_>) -> Option<Self> {
-        let (nonce, machine_version, applied) = (from.u64()?, from.u32()?, from.u64()?);
-        let (is_stopped, mut digest) = (from.u8()? == 1, None);
+        let nonce = from.u64()?;
+        let machine_version = from.u32()?;
+        let applied = from.u64()?;
+        let is_stopped = from.u8()? == 1;
+        let mut digest = None;
         if from.u8()? == 1 {
-            let (entry, commands, has_value) = (from.u64()?, from.u64()?, from.u8()? == 1);
+            let entry = from.u64()?;
+            let commands = from.u64()?;
+            let has_value = from.u8()? == 1;
             digest = Some(Digest { entry, commands, value: has_value.then_some(from.u128()?) });
         }
         let history = History::take(from)?;

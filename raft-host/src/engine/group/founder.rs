@@ -53,14 +53,16 @@ impl Founder {
         members: &BTreeMap<u64, String>,
         context: &Context,
     ) -> Result<Self, Failure> {
-        let (members_hash, records) = (hash_of(members), &mut pending_member.records);
+        let members_hash = hash_of(members);
+        let records = &mut pending_member.records;
         let hosts = members.keys().copied().map(HostId);
         let founding = Founding::new(context.endpoint(), hosts, &records.founders);
         records.founders = founding.founders().clone();
         records.claim_as_founder(context.endpoint());
         records.objection.take_if(|objection| objection.members_hash != members_hash);
         records.write(&pending_member.storage)?;
-        let (non_founders, reported_missing) = (BTreeMap::new(), Vec::new());
+        let non_founders = BTreeMap::new();
+        let reported_missing = Vec::new();
         Ok(Self {
             founding,
             non_founders,
@@ -99,7 +101,8 @@ impl Founder {
         self.ask(pending_member, context);
         let missing = self.missing();
         if missing != self.reported_missing && !missing.is_empty() {
-            let (group, hosts) = (pending_member.group().0, missing.clone());
+            let group = pending_member.group().0;
+            let hosts = missing.clone();
             context.out.event(Event::WaitsForFounders { group, hosts });
         }
         self.reported_missing = missing;
@@ -120,7 +123,8 @@ impl Founder {
     /// Connected hosts that are not founders get the query too, until they respond, because they
     /// may belong to an existing group.
     fn ask(&mut self, pending_member: &PendingMember, context: &mut Context) {
-        let (now, timeout) = (context.now(), context.election_timeout());
+        let now = context.now();
+        let timeout = context.election_timeout();
         let query = Frame::FoundingQuery { group: pending_member.group() };
         let directory = &context.peers.directory;
         self.non_founders.retain(|other, _| directory.is_connected((*other).into()));
@@ -193,7 +197,8 @@ impl Founder {
         context: &mut Context,
     ) -> Result<(), Failure> {
         if pending_member.records.objection.is_none() {
-            let (members_hash, reason) = (self.members_hash, objection.to_string());
+            let members_hash = self.members_hash;
+            let reason = objection.to_string();
             pending_member.records.objection = Some(StoredObjection { members_hash, reason });
             pending_member.records.write(&pending_member.storage)?;
             context.disk.request_sync();

@@ -400,10 +400,15 @@ impl Group {
         };
         let error = Error::stopped(&*reason);
         calls.fail(&error, &mut context.out);
-        (status.leader, status.waits_for, status.stopped) =
-            (None, Vec::new(), Some(reason.clone()));
-        (status.is_ready, status.is_resting) = (false, false);
-        status.members.iter_mut().for_each(|member| (member.lag, member.health) = (None, None));
+        status.leader = None;
+        status.waits_for = Vec::new();
+        status.stopped = Some(reason.clone());
+        status.is_ready = false;
+        status.is_resting = false;
+        for member in &mut status.members {
+            member.lag = None;
+            member.health = None;
+        }
         context.publish(status);
         context.saves.end(self.id);
         context.restores.end(self.id);

@@ -45,7 +45,8 @@ impl Group {
     ) -> Self {
         let mut calls = Calls::new(Origin(context.random()));
         calls.waits.push(Wait { caller, deadline: Duration::MAX, until: Until::Restored });
-        let (machine, versions) = (Machine::new(machine), Versions::FIRST);
+        let machine = Machine::new(machine);
+        let versions = Versions::FIRST;
         context.out.run(Work::Call { group: id, machine, versions, task: Task::Recall });
         let opening = Opening { calls, machine: None, members, is_admitted: false };
         Self::new(id, Phase::Opening(Box::new(opening)))

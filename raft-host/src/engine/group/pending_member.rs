@@ -108,7 +108,8 @@ impl PendingMember {
     /// founders. The list may be left over from an earlier start, when this host was configured as
     /// a founder.
     pub(super) fn forget_founders(&mut self) -> Result<(), Failure> {
-        (self.records.founders, self.records.objection) = (Founders::default(), None);
+        self.records.founders = Founders::default();
+        self.records.objection = None;
         Ok(self.records.write(&self.storage)?)
     }
 
@@ -195,7 +196,8 @@ impl PendingMember {
                 None
             }
             Reply::OtherCluster(named) => {
-                let (own, inviter) = (context.host(), sender.endpoint.host);
+                let own = context.host();
+                let inviter = sender.endpoint.host;
                 let reason = format!(
                     "host {inviter} has added host {own}, but the `members` option of host {own} \
                      lists host {named}, which belongs to another cluster or is creating one. \
@@ -291,8 +293,9 @@ impl PendingMember {
         let Admission { member_identity, founders, is_first } = admission;
         let records = &mut self.records;
         records.vacate();
-        (records.member_identity, records.founders, records.objection) =
-            (Some(member_identity), founders, None);
+        records.member_identity = Some(member_identity);
+        records.founders = founders;
+        records.objection = None;
         records.write(&self.storage)?;
         // If there are other founders, they will rely on this write. Its sync must then also raise
         // the data folder's epoch, which lets them detect an outdated copy of the folder.

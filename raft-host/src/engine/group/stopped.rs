@@ -41,7 +41,8 @@ impl Stopped {
     }
 
     pub(super) fn report(&self, nonce: u64, machine_version: u32) -> Report {
-        let (applied, history) = (self.applied, self.history());
+        let applied = self.applied;
+        let history = self.history();
         Report { nonce, machine_version, applied, is_stopped: true, digest: None, history }
     }
 

@@ -34,15 +34,18 @@ impl Lag {
         if let Some(Round { from, to, began }) = self.round {
             let took = now.saturating_sub(began);
             if applied < to {
-                (self.delay, self.keeps_up) = (self.delay.max(took), self.keeps_up && took < limit);
+                self.delay = self.delay.max(took);
+                self.keeps_up = self.keeps_up && took < limit;
                 return;
             }
-            (self.delay, self.keeps_up) = (took, self.keeps_up && took <= limit);
+            self.delay = took;
+            self.keeps_up = self.keeps_up && took <= limit;
             // The member has finished this round of measurement, but many more entries may have
             // been committed meanwhile. So a fast round does not prove that the member has caught
             // up. Set `keeps_up` only if, at this round's pace, the member would also apply the
             // remaining entries within `limit`.
-            let (done, left) = (applied.since(from) as f64, latest.since(applied) as f64);
+            let done = applied.since(from) as f64;
+            let left = latest.since(applied) as f64;
             self.keeps_up |= took.as_secs_f64() * left.max(done) <= limit.as_secs_f64() * done;
         }
         self.round = Some(Round { from: applied, to: latest, began: now });
@@ -80,7 +83,9 @@ mod tests {
     /// Simulates one tick for each pair of applied index and commit index. Returns, for each tick,
     /// whether the member counts as keeping up. The time limit for catching up is three ticks.
     fn verdicts<const N: usize>(applied_and_latest: [(u64, u64); N]) -> [bool; N] {
-        let (mut lag, mut now, tick) = (Lag::default(), Duration::ZERO, Duration::from_secs(1));
+        let mut lag = Lag::default();
+        let mut now = Duration::ZERO;
+        let tick = Duration::from_secs(1);
         applied_and_latest.map(|(applied, latest)| {
             now += tick;
             lag.update(Index(applied), Index(latest), now, 3 * tick);
@@ -101,7 +106,8 @@ mod tests {
 
     #[test]
     fn a_member_does_not_count_as_caught_up_while_the_commit_index_is_uncertain() {
-        let (mut lag, tick) = (Lag::default(), Duration::from_secs(1));
+        let mut lag = Lag::default();
+        let tick = Duration::from_secs(1);
         lag.update_in_doubt(Index(1), Index(2), tick, 3 * tick);
         lag.update_in_doubt(Index(2), Index(2), 2 * tick, 3 * tick);
         assert!(!lag.keeps_up());

@@ -101,11 +101,13 @@ mod tests {
     /// Returns a running member whose disk syncs take `sync_millis`, and whose committed entries
     /// wait `wait_millis` to be applied.
     fn member(sync_millis: u64, wait_millis: u64) -> Observation {
-        let (mut lag, wait) = (Lag::default(), Duration::from_millis(wait_millis));
+        let mut lag = Lag::default();
+        let wait = Duration::from_millis(wait_millis);
         for (latest, now) in [(0, Duration::ZERO), (9, Duration::ZERO), (9, wait)] {
             lag.update(Index(0), Index(latest), now, TIMEOUT);
         }
-        let (applied, sync_time) = (Index(9999 - wait_millis), Duration::from_millis(sync_millis));
+        let applied = Index(9999 - wait_millis);
+        let sync_time = Duration::from_millis(sync_millis);
         let health_report = HealthReport { applied, sync_time, ..HealthReport::default() };
         Observation { is_lost: false, is_host_live: true, is_running: true, lag, health_report }
     }
@@ -139,7 +141,8 @@ mod tests {
 
     #[test]
     fn a_member_with_a_faster_disk_beats_a_lagging_leader() {
-        let (mut follower, leader) = (member(0, 0), member(400, 1100));
+        let mut follower = member(0, 0);
+        let leader = member(400, 1100);
         follower.health_report.applied = leader.health_report.applied;
         assert!(follower.is_better_than(&leader, TIMEOUT));
     }

@@ -42,7 +42,8 @@ impl Engine {
         let Some(mut own) = self.leads().filter(|_| now >= self.balance.next_round) else { return };
         self.balance.next_round = now + self.context.election_timeout() * ROUND_ELECTION_TIMEOUTS;
         let mut recipients = self.recipients(own);
-        let (led, first) = (&self.context.led, GroupId(self.balance.next_group));
+        let led = &self.context.led;
+        let first = GroupId(self.balance.next_group);
         let visited = if recipients.is_empty() { 0 } else { MAX_VISITED };
         let ids: Vec<_> =
             led.range(first..).chain(led.range(..first)).take(visited).copied().collect();
@@ -56,9 +57,10 @@ impl Engine {
                 Some((recipient?.leads, member.host, member.id))
             });
             let Some((_, host, member)) = open.min() else { continue };
-            recipients
-                .entry(host)
-                .and_modify(|it| (it.leads, it.quota) = (it.leads + 1, it.quota - 1));
+            recipients.entry(host).and_modify(|it| {
+                it.leads += 1;
+                it.quota -= 1;
+            });
             own -= 1;
             self.with_running(id, |group, context| {
                 group.offer_leadership(member, context);

@@ -48,8 +48,8 @@ impl Engine {
         } else if closing.is_persisting {
             self.finish_closing(closing.caller, env);
         } else {
-            let (awaited, deadline) =
-                (self.groups.ids(), closing.deadline.max(now + PERSIST_GRACE));
+            let awaited = self.groups.ids();
+            let deadline = closing.deadline.max(now + PERSIST_GRACE);
             for id in &awaited {
                 self.with_running(*id, |group, context| {
                     group.request_persist();

@@ -184,7 +184,8 @@ impl Engine {
         frame: Frame,
         env: &mut dyn Environment,
     ) -> Result<(), CloseReason> {
-        let (context, connection) = (&mut self.context, sender.connection);
+        let context = &mut self.context;
+        let connection = sender.connection;
         match frame {
             Frame::Group(tag, frame) => self.on_group_frame(sender, tag, frame, env)?,
             Frame::FoundingQuery { group: id } => match self.groups.touch(id) {

@@ -57,7 +57,8 @@ impl Engine {
             }
         }
         waiting.for_each(|operation| self.accept_operation(operation, env));
-        (self.inputs.requests, self.inputs.operations) = (requests, operations);
+        self.inputs.requests = requests;
+        self.inputs.operations = operations;
     }
 
     fn accept_operation(&mut self, operation: Operation, env: &mut dyn Environment) {

@@ -19,7 +19,8 @@ impl Engine {
     /// Updates whether the disk is full, and reports a change to the application. The disk counts
     /// as full until it has had space for an election timeout, so that leadership does not flap.
     pub(super) fn check_space(&mut self) {
-        let (now, timeout) = (self.context.now(), self.context.election_timeout());
+        let now = self.context.now();
+        let timeout = self.context.election_timeout();
         let disk = &mut self.context.disk;
         if disk.space.is_short {
             self.deadlines.space_is_back = now + timeout;
@@ -35,7 +36,8 @@ impl Engine {
     /// Frees disk space. The event loop calls this after it has synced the log, so that compacted
     /// log files are deleted before the next snapshot starts.
     pub(super) fn free_space(&mut self, env: &mut dyn Environment) {
-        let (now, tick) = (self.context.now(), self.context.tick());
+        let now = self.context.now();
+        let tick = self.context.tick();
         let is_idle = self.deadlines.free_spare_files.take_if(|at| now >= *at).is_some();
         if self.stopped.is_none() {
             let has_freed = is_idle && self.context.disk.limit_spare_files(0);
@@ -51,7 +53,8 @@ impl Engine {
     }
 
     fn survey(&mut self, env: &mut dyn Environment) {
-        let (disk, options) = (&mut self.context.disk, &self.context.settings.options);
+        let disk = &mut self.context.disk;
+        let options = &self.context.settings.options;
         let is_exhausted = disk.space.is_short || disk.space.has_snapshot_failed;
         let mut usage = disk.folder.usage();
         // The log keeps some old files for reuse. Delete the excess ones before taking snapshots or
@@ -80,7 +83,8 @@ impl Engine {
         if is_exhausted {
             self.end_useless_transfers(env);
         }
-        let (claimed, now) = (self.claimed_bytes(&usage), self.context.now());
+        let claimed = self.claimed_bytes(&usage);
+        let now = self.context.now();
         self.context.disk.space.on_survey(&usage, claimed, pressure > Pressure::None, now);
         to_compact.into_iter().for_each(|id| self.drop_covered_log(id, pressure));
         for id in to_save {

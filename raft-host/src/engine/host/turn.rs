@@ -255,8 +255,8 @@ impl Engine {
 
     /// Warns about hosts whose wall clock differs from this host's.
     fn compare_clocks(&mut self) {
-        let (Clocks { now, time }, timeout) =
-            (self.context.clocks, self.context.election_timeout());
+        let Clocks { now, time } = self.context.clocks;
+        let timeout = self.context.election_timeout();
         let before = std::mem::take(&mut self.skewed);
         for (endpoint, link) in self.context.peers.directory.links() {
             let skew = link.clock_offset.map_or(0, |offset| offset - clock::offset_of(time, now));
@@ -270,8 +270,8 @@ impl Engine {
             // becoming due again. The entry is reset when that host's clock agrees with ours again.
             self.skewed.insert(host, if is_due { Duration::MAX } else { since });
             if is_due {
-                let (seconds, side) =
-                    (skew.abs() / 1_000_000, if skew > 0 { "ahead of" } else { "behind" });
+                let seconds = skew.abs() / 1_000_000;
+                let side = if skew > 0 { "ahead of" } else { "behind" };
                 let reason = format!(
                     "the clock of host {host} is {seconds} s {side} this host's: synchronize \
                      the clocks"

@@ -72,7 +72,8 @@ impl Application {
     }
 
     pub(crate) fn give_back(&mut self, state: &mut State) {
-        (state.commands, state.time) = (self.commands, self.time);
+        state.commands = self.commands;
+        state.time = self.time;
         state.machine_version = self.machine_version;
         state.sessions = std::mem::take(&mut self.sessions);
         state.requests = std::mem::take(&mut self.requests);
@@ -83,7 +84,8 @@ impl Application {
     }
 
     pub(super) fn run(&mut self, machine: &mut Machine) {
-        let (batches, after) = (std::mem::take(&mut self.batches), self.after);
+        let batches = std::mem::take(&mut self.batches);
+        let after = self.after;
         let entries = batches.iter().flat_map(|batch| batch.entries.iter());
         for entry in entries.filter(|entry| entry.index > after) {
             let first = self.results.len();
@@ -91,7 +93,8 @@ impl Application {
             let applied = guarded(|| self.apply_entry(entry, machine)).and_then(|it| it);
             if let Err(mut failure) = applied {
                 if let Failure::InCommand { command, place, .. } = &mut failure {
-                    (self.commands, *place) = (*command - 1, (self.results.len() - first) as u32);
+                    self.commands = *command - 1;
+                    *place = (self.results.len() - first) as u32;
                 }
                 self.failure = Some((entry.index, failure));
             }
@@ -141,7 +144,8 @@ impl Application {
         machine: &mut Machine,
     ) -> Result<(), Failure> {
         let count = part.count as usize;
-        let (mut plain, end) = (Vec::with_capacity(count), self.results.len() + count);
+        let mut plain = Vec::with_capacity(count);
+        let end = self.results.len() + count;
         self.results.reserve(count);
         let is_stepping = self.notes.as_ref().is_some_and(Notes::is_stepping);
         for (kind, body) in part {

@@ -199,8 +199,9 @@ mod tests {
     /// Returns the next membership step that member 1 plans as the leader of three voters.
     /// `removals` lists the hosts whose removal was requested, and `down` the hosts that are down.
     fn step(removals: &[u64], down: &[u64], is_removal_overdue: bool) -> Option<Step> {
-        let (version, mut members, configuration) =
-            (Version::TWO, Members::founded(3), voters(1..=3));
+        let version = Version::TWO;
+        let mut members = Members::founded(3);
+        let configuration = voters(1..=3);
         members.settle(&configuration);
         for host in removals {
             members.remove(version, HostId(*host)).unwrap();
@@ -216,7 +217,9 @@ mod tests {
                 invitee: None,
             }
         };
-        let (members, configuration, facts) = (&members, &configuration, &facts);
+        let members = &members;
+        let configuration = &configuration;
+        let facts = &facts;
         Situation {
             leader: MemberId(1),
             version,

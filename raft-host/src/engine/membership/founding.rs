@@ -331,7 +331,8 @@ mod tests {
     struct Founder(Endpoint, Founding);
 
     fn founder(host: u64, folder: u128, hosts: &[u64]) -> Founder {
-        let (own, hosts) = (endpoint(host, folder), hosts.iter().copied().map(HostId));
+        let own = endpoint(host, folder);
+        let hosts = hosts.iter().copied().map(HostId);
         Founder(own, Founding::new(own, hosts, &Founders::default()))
     }
 
@@ -340,7 +341,8 @@ mod tests {
         let pairs = (0..all.len()).flat_map(|a| (0..all.len()).map(move |b| (a, b)));
         let pairs: Vec<_> = pairs.filter(|(a, b)| a != b).collect();
         for (asker, other) in pairs.repeat(2) {
-            let (from, to) = (all[asker].0, all[other].0);
+            let from = all[asker].0;
+            let to = all[other].0;
             let answer = all[other].1.answer(from, GroupId(1), false);
             if all[asker].1.founders().contains(to.host) {
                 all[asker].1.on_founder_answer(to, answer);
@@ -364,7 +366,8 @@ mod tests {
 
     #[test]
     fn an_initial_member_wiped_after_all_data_folder_ids_were_exchanged_is_refused() {
-        let (mut one, mut wiped) = (founder(1, 1, &[1, 2]), founder(2, 99, &[1, 2]));
+        let mut one = founder(1, 1, &[1, 2]);
+        let mut wiped = founder(2, 99, &[1, 2]);
         talk(&mut [&mut one, &mut founder(2, 2, &[1, 2])]);
         talk(&mut [&mut one, &mut wiped]);
         assert_eq!(wiped.1.member_identity(), None);
@@ -373,7 +376,8 @@ mod tests {
 
     #[test]
     fn initial_members_with_different_member_lists_do_not_start_the_group() {
-        let (mut one, mut two) = (founder(1, 1, &[1, 2, 3]), founder(2, 2, &[1, 2]));
+        let mut one = founder(1, 1, &[1, 2, 3]);
+        let mut two = founder(2, 2, &[1, 2]);
         talk(&mut [&mut one, &mut two]);
         let objection = two.1.objection().unwrap().to_string();
         assert!(

@@ -55,7 +55,8 @@ mod tests {
 
     #[test]
     fn invitation_is_refused_only_if_configured_members_show_it_is_from_another_cluster() {
-        let (inviter, other) = (GroupIdentity(1), GroupIdentity(2));
+        let inviter = GroupIdentity(1);
+        let other = GroupIdentity(2);
         for (said, expected) in [
             ([Silent, Silent], Reply::Accept),
             ([Member(other), Member(inviter)], Reply::Accept),

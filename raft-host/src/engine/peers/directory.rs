@@ -253,7 +253,9 @@ impl Directory {
         for peer in self.peers.values_mut() {
             for link in peer.links.iter_mut().filter(|link| link.connection.is_some()) {
                 if !link.is_silent && now > link.last_heard + limit {
-                    (link.is_silent, peer.changed, self.has_changed) = (true, now, true);
+                    link.is_silent = true;
+                    peer.changed = now;
+                    self.has_changed = true;
                 }
             }
         }
@@ -322,7 +324,8 @@ impl Directory {
                 let address = &mut peer.addresses[place];
                 if is_needed && !address.is_dialing && address.next_dial <= now {
                     let pause = FIRST_PAUSE * (1 << address.attempts.min(8));
-                    (address.is_dialing, address.next_dial) = (true, now + pause.min(max_pause));
+                    address.is_dialing = true;
+                    address.next_dial = now + pause.min(max_pause);
                     address.attempts += 1;
                     dials.push((host, address.text.clone()));
                 }
@@ -358,7 +361,9 @@ impl Directory {
     ) {
         let Some(peer) = self.peers.get_mut(&host) else { return };
         if let Some(known) = peer.addresses.iter_mut().find(|known| known.text == address) {
-            (known.leads_to, known.is_dialing, known.was_tried) = (folder, false, true);
+            known.leads_to = folder;
+            known.is_dialing = false;
+            known.was_tried = true;
             if folder.is_some() {
                 known.attempts = 0;
             }
@@ -386,7 +391,8 @@ impl Directory {
         let peer = self.peers.get_mut(&host).filter(|peer| peer.latest().is_none())?;
         if peer.is_reported_connected {
             for address in &mut peer.addresses {
-                (address.attempts, address.next_dial) = (0, now + FIRST_PAUSE);
+                address.attempts = 0;
+                address.next_dial = now + FIRST_PAUSE;
             }
         }
         peer.is_reported_connected = false;
@@ -406,7 +412,8 @@ mod tests {
 
     #[test]
     fn an_unresponsive_address_does_not_delay_dialing_another_address() {
-        let (host, second) = (HostId(1), Duration::from_secs(1));
+        let host = HostId(1);
+        let second = Duration::from_secs(1);
         let mut directory = Directory::new([(host, "right:1".to_owned())].into_iter());
         directory.set_members([(Route { host, folder: None }, Some("silent:1"))].into_iter());
         assert_eq!(directory.begin_dials(Duration::ZERO, second).len(), 2);

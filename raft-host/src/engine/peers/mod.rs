@@ -222,7 +222,8 @@ impl Peers {
         let hello = self.local.hello(*host, connection.is_for_snapshot, clocks.time);
         Frame::Hello(hello).put(&mut connection.output);
         connection.told_epoch = self.local.incarnation.epoch;
-        (connection.phase, connection.last_heard) = (Phase::AwaitsHello, clocks.now);
+        connection.phase = Phase::AwaitsHello;
+        connection.last_heard = clocks.now;
     }
 
     /// Removes a closed connection. Returns the peer's endpoint if this was the connection on which

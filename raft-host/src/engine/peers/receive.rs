@@ -111,7 +111,8 @@ impl Peers {
                 }
                 (Frame::Ping { time, leads }, Some(remote)) => {
                     if let Some(link) = self.directory.link_mut(remote.endpoint()) {
-                        (link.clock_offset, link.leads) = (clock_offset(time, clocks), leads);
+                        link.clock_offset = clock_offset(time, clocks);
+                        link.leads = leads;
                     }
                 }
                 (Frame::Ping { .. } | Frame::Unknown, _) => {}
@@ -137,7 +138,8 @@ impl Peers {
             return Err("received a second hello frame".to_owned());
         }
         if let Err(refusal) = checked {
-            let (kind, reason) = (refusal.kind(), refusal.to_string());
+            let kind = refusal.kind();
+            let reason = refusal.to_string();
             if kind != RefusalKind::WrongPeer {
                 out.warn(clocks.now, None, reason.clone());
             }

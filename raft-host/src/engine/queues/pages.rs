@@ -27,7 +27,8 @@ pub(crate) struct Pages {
 
 impl Pages {
     pub(crate) fn new(options: &Options) -> Self {
-        let (budget, patience) = (options.log.memory_bytes / 4, options.election_timeout);
+        let budget = options.log.memory_bytes / 4;
+        let patience = options.election_timeout;
         Self { budget, bytes: 0, waiting: Queue::default(), extra: None, patience }
     }
 

@@ -81,7 +81,8 @@ impl ReplayFile {
             state.slot(group).suspect = Some(suspect);
             state.write(group);
         }
-        let (state, trial_ended) = (Mutex::new(state), Condvar::new());
+        let state = Mutex::new(state);
+        let trial_ended = Condvar::new();
         Some(Self { path, follows_crash: suspects.is_some(), state, trial_ended })
     }
 
@@ -203,7 +204,8 @@ mod tests {
             let replay = std::mem::ManuallyDrop::new(ReplayFile::open(&folder, start).unwrap());
             run(&replay);
         }
-        let (last, path) = (runs.len() as u64, folder.join(REPLAY_FILE));
+        let last = runs.len() as u64;
+        let path = folder.join(REPLAY_FILE);
         let suspects = read_suspects(&folder, last).unwrap();
         assert_eq!(read_suspects(&folder, last + 1), Some(Vec::new()), "another start");
         let mut bytes = fs::read(&path).unwrap();

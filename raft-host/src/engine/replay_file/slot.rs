@@ -45,8 +45,11 @@ impl Span {
     }
 
     fn take(from: &mut Take<'_>) -> Option<Self> {
-        let (kind, index, second) = (from.u64()?, Index(from.u64()?), from.u64()?);
-        let (command, place) = (from.u64()?, from.u64()? as u32);
+        let kind = from.u64()?;
+        let index = Index(from.u64()?);
+        let second = from.u64()?;
+        let command = from.u64()?;
+        let place = from.u64()? as u32;
         let entry = Position { term: Term(second), index };
         match kind {
             1 => Some(Self::Entries(index, Index(second))),
@@ -84,8 +87,10 @@ impl Slot {
     /// Decodes a group's record from the replay file of a crashed host. Returns the group id, and
     /// the commands that are suspected of causing the crash.
     fn decode_suspect(mut from: Take<'_>) -> Option<(u64, Suspect)> {
-        let (group, running) = (from.u64()?, Span::take(&mut from));
-        let (suspect, crashes) = (Span::take(&mut from), from.u32()?);
+        let group = from.u64()?;
+        let running = Span::take(&mut from);
+        let suspect = Span::take(&mut from);
+        let crashes = from.u32()?;
         let crashes = match running {
             None => crashes,
             Some(_) if running == suspect => crashes.saturating_add(1),
@@ -118,7 +123,8 @@ fn unseal(slot: &[u8]) -> Option<Take<'_>> {
 /// Such a file is stale: an older raftcore release may have run since it was written, and applied
 /// the commands.
 pub(crate) fn read_suspects(folder: &Path, start: u64) -> Option<Vec<(u64, Suspect)>> {
-    let (file, mut bytes) = (std::fs::File::open(folder.join(REPLAY_FILE)).ok()?, Vec::new());
+    let file = std::fs::File::open(folder.join(REPLAY_FILE)).ok()?;
+    let mut bytes = Vec::new();
     // Ignore a read error. At worst some records are missed, and then no command is blamed for the
     // crash.
     let _ = file.take(MAX_FILE_BYTES).read_to_end(&mut bytes);

@@ -124,7 +124,8 @@ impl Inquiry {
         for route in &routes {
             if let Some(report) = self.reports.of(*route).filter(|it| it.machine_version < version)
             {
-                let (host, older) = (route.host, report.machine_version);
+                let host = route.host;
+                let older = report.machine_version;
                 return not_accepted(format!(
                     "host {host} supports only version {older} of the state machine, not \
                      {version}: restart it with the new program first"

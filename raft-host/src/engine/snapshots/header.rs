@@ -63,7 +63,8 @@ impl Mark {
         let owner = Owner(from.u64()?, MemberId(from.u64()?));
         let position = Position { term: Term(from.u64()?), index: Index(from.u64()?) };
         let state = State::decode(&mut from)?;
-        let (log_bytes, group) = (from.u64().unwrap_or(0), from.u64().map(GroupId));
+        let log_bytes = from.u64().unwrap_or(0);
+        let group = from.u64().map(GroupId);
         Some(Self { owner, position, state, log_bytes, group })
     }
 }

@@ -148,7 +148,8 @@ impl Incoming {
         let Body::Snapshot(snapshot) = &message.body else {
             return Err("received a snapshot announcement without a snapshot message".to_owned());
         };
-        let (position, conf_state) = (snapshot.position, snapshot.conf_state.clone());
+        let position = snapshot.position;
+        let conf_state = snapshot.conf_state.clone();
         let arrival = Arrival { sender, tag, message };
         let old = self.streams.get_mut(&tag.group);
         let replaced = old.as_ref().map(|old| old.arrival.sender.connection);
@@ -162,7 +163,8 @@ impl Incoming {
                 && old.arrival.message.term == arrival.message.term
         };
         if let Some(old) = old.filter(is_same) {
-            (old.arrival, old.abandoned) = (arrival, None);
+            old.arrival = arrival;
+            old.abandoned = None;
             if old.writer.is_some() {
                 peers.send_on(sender.connection, &Frame::SnapshotFrom { offset: old.received });
             }

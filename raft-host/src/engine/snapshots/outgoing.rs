@@ -254,14 +254,16 @@ impl Outgoing {
         next_chunk: Duration,
     ) {
         if let Some(stream) = self.streams.get_mut(&connection) {
-            (stream.reader, stream.next_chunk) = (Some(reader), next_chunk);
+            stream.reader = Some(reader);
+            stream.next_chunk = next_chunk;
         }
     }
 
     /// Called when the receiver has stored the snapshot, or cannot accept it.
     pub(crate) fn on_done(&mut self, connection: ConnectionId, is_stored: bool, out: &mut Outbox) {
         let Some(stream) = self.streams.remove(&connection) else { return };
-        let (host, bytes) = (stream.route.host, stream.bytes);
+        let host = stream.route.host;
+        let bytes = stream.bytes;
         let (status, what) = if is_stored {
             (SnapshotStatus::Finished, format!("sent to host {host}, {bytes} bytes"))
         } else {

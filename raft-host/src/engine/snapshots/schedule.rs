@@ -76,7 +76,10 @@ impl Schedule {
         entries: u64,
         bytes: u64,
     ) {
-        (self.last, self.last_bytes, self.entries, self.bytes) = (last, last_bytes, entries, bytes);
+        self.last = last;
+        self.last_bytes = last_bytes;
+        self.entries = entries;
+        self.bytes = bytes;
         self.condition = Condition::Trusted;
     }
 
@@ -173,11 +176,16 @@ impl Schedule {
     /// that the snapshot includes.
     pub(crate) const fn on_begun(&mut self, command: u64) {
         self.saving_command = command;
-        (self.is_saving, self.is_wanted, self.entries, self.bytes) = (true, false, 0, 0);
+        self.is_saving = true;
+        self.is_wanted = false;
+        self.entries = 0;
+        self.bytes = 0;
     }
 
     pub(crate) const fn on_failed(&mut self, retry_after: Duration) {
-        (self.is_saving, self.is_wanted, self.retry_after) = (false, true, retry_after);
+        self.is_saving = false;
+        self.is_wanted = true;
+        self.retry_after = retry_after;
         self.entries += 1;
     }
 
@@ -197,7 +205,9 @@ impl Schedule {
     /// that it still needs are also kept.
     pub(crate) fn on_stored(&mut self, index: Index, bytes: u64, peers: &[PeerStatus]) -> Index {
         let before = std::mem::replace(&mut self.last, index);
-        (self.is_saving, self.last_bytes, self.condition) = (false, bytes, Condition::Trusted);
+        self.is_saving = false;
+        self.last_bytes = bytes;
+        self.condition = Condition::Trusted;
         self.last_command = Some(self.saving_command);
         self.held.retain_mut(|hold| {
             let Some(peer) = hold.peer(peers) else { return false };

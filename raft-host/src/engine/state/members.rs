@@ -283,8 +283,9 @@ impl Members {
     /// number (Raft node id).
     pub(crate) fn replace(&mut self, id: MemberId) {
         let Some(member) = self.get(id).filter(|member| member.may_be_replaced) else { return };
-        let (host, address, never_votes) =
-            (member.host, member.address.clone(), member.never_votes);
+        let host = member.host;
+        let address = member.address.clone();
+        let never_votes = member.never_votes;
         self.mark_leaving(Version::TWO, id);
         let successor = self.add(Version::TWO, host, address);
         if let Some(successor) = self.get_mut(successor) {
@@ -371,7 +372,8 @@ impl Members {
     pub(super) fn decode(version: Version, from: &mut Take<'_>) -> Option<Self> {
         let mut members = Self { all: Vec::new(), next: from.u64()? };
         for _ in 0..from.u32()? {
-            let (id, host) = (MemberId(from.u64()?), HostId(from.u64()?));
+            let id = MemberId(from.u64()?);
+            let host = HostId(from.u64()?);
             let mut member = Member::new(id, host, take_text(from)?);
             member.folder = take_folder(from)?;
             member.leaving = (from.u8()? == 1).then_some(0);

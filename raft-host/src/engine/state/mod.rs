@@ -33,15 +33,14 @@ pub(crate) struct State {
 
 impl Default for State {
     fn default() -> Self {
-        let (members, sessions, requests) = Default::default();
         Self {
             version: Version::ONE,
             machine_version: 1,
             commands: 0,
             time: 0,
-            members,
-            sessions,
-            requests,
+            members: Members::default(),
+            sessions: Sessions::default(),
+            requests: Requests::default(),
         }
     }
 }
@@ -64,7 +63,8 @@ impl State {
         if !(Version::ONE..=Version::LATEST_REPLICATED).contains(&version) {
             return None;
         }
-        let (commands, time) = (from.u64()?, from.u64()?);
+        let commands = from.u64()?;
+        let time = from.u64()?;
         let members = Members::decode(version, from)?;
         let sessions = Sessions::decode(from)?;
         let requests =

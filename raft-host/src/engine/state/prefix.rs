@@ -7,7 +7,8 @@ use super::State;
 use crate::types::codec::{Put, Take};
 
 pub(crate) fn encode(state: &State) -> Vec<u8> {
-    let (mut encoded, mut prefix) = (Vec::new(), Vec::new());
+    let mut encoded = Vec::new();
+    let mut prefix = Vec::new();
     state.encode(&mut encoded);
     prefix.put_bytes(&encoded);
     prefix

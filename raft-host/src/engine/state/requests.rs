@@ -104,7 +104,9 @@ impl Requests {
     pub(super) fn decode(from: &mut Take<'_>) -> Option<Self> {
         let mut all = Self::default();
         for _ in 0..from.u32()? {
-            let (id, digest, expires) = (from.bytes()?, from.u128()?, from.u64()?);
+            let id = from.bytes()?;
+            let digest = from.u128()?;
+            let expires = from.u64()?;
             all.insert(id.into(), Request { digest, expires, outcome: take_outcome(from)? });
         }
         Some(all)

@@ -24,7 +24,8 @@ pub(super) fn put_outcome(out: &mut Vec<u8>, outcome: &Outcome) {
 }
 
 pub(super) fn take_outcome(from: &mut Take<'_>) -> Option<Outcome> {
-    let (is_rejected, bytes) = (from.u8()? == 1, from.bytes()?.to_vec());
+    let is_rejected = from.u8()? == 1;
+    let bytes = from.bytes()?.to_vec();
     Some(if is_rejected { Err(bytes) } else { Ok(bytes) })
 }
 
@@ -117,7 +118,8 @@ impl Sessions {
         let mut all = Self { last: from.u64()?, sessions: BTreeMap::new() };
         for _ in 0..from.u32()? {
             let number = from.u64()?;
-            let (last_used, acknowledged) = (from.u64()?, from.u64()?);
+            let last_used = from.u64()?;
+            let acknowledged = from.u64()?;
             let mut session = Session { last_used, acknowledged, results: BTreeMap::new() };
             for _ in 0..from.u32()? {
                 session.results.insert(from.u64()?, take_outcome(from)?);
@@ -152,7 +154,8 @@ mod tests {
     #[test]
     fn an_idle_session_expires_after_enough_log_entries() {
         let mut sessions = Sessions::default();
-        let (old, new) = (sessions.open(1), sessions.open(100));
+        let old = sessions.open(1);
+        let new = sessions.open(100);
         let at = 2 + MAX_IDLE_ENTRIES;
         assert_eq!(sessions.look_up(header(old, 1), at), Known::Expired);
         assert_eq!(sessions.look_up(header(new, 1), at), Known::New);

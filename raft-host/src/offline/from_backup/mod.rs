@@ -121,7 +121,8 @@ pub fn restore_backups_on(
     (id, members): (u64, &[(u64, String)]),
     (random, unix_micros): (u64, u64),
 ) -> Result<Vec<Restored>, Error> {
-    let (members, identity) = (&checked_members(id, members)?, GroupIdentity(random.max(1)));
+    let members = &checked_members(id, members)?;
+    let identity = GroupIdentity(random.max(1));
     let target = Target { host: HostId(id), members, identity, time: unix_micros };
     target.restore(read_headers(backups)?, folder)
 }

@@ -67,7 +67,8 @@ impl Target<'_> {
         folder: &Folder,
     ) -> Result<Vec<Restored>, Error> {
         self.check_owner(folder)?;
-        let (mut steps, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut steps = Vec::new();
+        let mut seen = BTreeSet::new();
         for Unread { header, .. } in &backups {
             let group = header.group;
             if !seen.insert(group) {
@@ -99,7 +100,8 @@ impl Target<'_> {
         folder.sync()?;
         let mut restored = Vec::new();
         for (backup, step) in backups.into_iter().zip(steps) {
-            let (mut backup, storage) = (backup.open()?, folder.group(step.group.0)?);
+            let mut backup = backup.open()?;
+            let storage = folder.group(step.group.0)?;
             backup.state.members = self.new_members(&backup, folder)?;
             match step.before {
                 Before::Restored => compare(&mut backup, &storage)?,
@@ -117,7 +119,8 @@ impl Target<'_> {
         HostRecords::write_owner(&open_group(folder, HOST_GROUP)?.0, self.host)?;
         for Step { group, staged, .. } in steps {
             let Some(snapshot) = staged else { continue };
-            let (storage, mut ready) = (folder.group(group.0)?, Ready::default());
+            let storage = folder.group(group.0)?;
+            let mut ready = Ready::default();
             let Position { term, index: commit } = snapshot.position;
             ready.hard_state = Some(HardState { term, commit, ..HardState::default() });
             ready.snapshot = Some(Arc::new(snapshot));
@@ -172,7 +175,8 @@ impl Target<'_> {
     fn new_members(&self, backup: &Opened<'_>, folder: &Folder) -> Result<Members, Error> {
         let configuration = Membership::from_conf_state(&self.conf_state())
             .map_err(|error| Error::misuse(error.to_string()))?;
-        let (version, mut members) = (backup.state.version, Members::default());
+        let version = backup.state.version;
+        let mut members = Members::default();
         members.on_configuration(version, &Membership::default(), &configuration);
         members.settle(&configuration);
         let folder = FolderId(folder.identity());
@@ -233,7 +237,8 @@ fn compare(backup: &mut Opened<'_>, storage: &GroupStorage) -> Result<(), Error>
         Error::stopped(format!("{cause}. Restore into an empty folder"))
     };
     let snapshot = storage.snapshot().map_err(|error| failed(&error))?;
-    let (mut stored, mut found) = (storage.open_snapshot(&snapshot)?, Vec::new());
+    let mut stored = storage.open_snapshot(&snapshot)?;
+    let mut found = Vec::new();
     let mut expect = |bytes: &[u8], limit: usize| {
         found.clear();
         stored.by_ref().take(limit as u64).read_to_end(&mut found).map_err(|it| failed(&it))?;

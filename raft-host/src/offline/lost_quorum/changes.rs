@@ -60,7 +60,9 @@ impl<'a> Changes<'a> {
         surveys: &'a [Survey],
         decisions: &'a [Decision],
     ) -> Result<Self, Error> {
-        let (own, mut continuing, mut leaving) = (&surveys[place], Vec::new(), Vec::new());
+        let own = &surveys[place];
+        let mut continuing = Vec::new();
+        let mut leaving = Vec::new();
         for (group, records) in stored_groups(folder)? {
             let found = decisions.binary_search_by_key(&group, |decision| decision.group);
             let decision = found.ok().map(|found| &decisions[found]);
@@ -140,12 +142,15 @@ impl<'a> Changes<'a> {
         let earlier = of_host(self.folder, LastRecovery::read)?.filter(|_| self.is_resumed());
         let earlier = earlier.filter(|last| last.starts == self.own.starts);
         let set_aside = self.set_aside.clone().or(earlier.and_then(|last| last.set_aside));
-        let (own_report, others, starts) = (report::write(self.own), self.others, self.own.starts);
+        let own_report = report::write(self.own);
+        let others = self.others;
+        let starts = self.own.starts;
         Ok(LastRecovery { own_report, others, starts, set_aside }.write(&self.host_group()?)?)
     }
 
     fn go_on(&self, random_and_time: RandomAndTime<'_>) -> Result<(), Error> {
-        let (records, mut starts) = (self.host_group()?, self.own.starts);
+        let records = self.host_group()?;
+        let mut starts = self.own.starts;
         if self.own.is_old_copy {
             HostRecords::lift_refusal(&records)?;
             starts = HostRecords::read(&records)?.own.map_or(0, |own| own.start);
@@ -154,7 +159,8 @@ impl<'a> Changes<'a> {
             }
         }
         for Decision { group, term, .. } in &self.continuing {
-            let (storage, member) = (self.folder.group(*group)?, &self.own.groups[group]);
+            let storage = self.folder.group(*group)?;
+            let member = &self.own.groups[group];
             let appended = continue_alone(&storage, (self.own, member), *term, random_and_time())?;
             Continued { kept: member.last.index, appended, starts }.write(&storage)?;
         }
@@ -236,8 +242,8 @@ fn correct_table(
     (survey, member): (&Survey, &Survivor),
     changes: &[Entry],
 ) -> Option<Vec<u8>> {
-    let (id, stored) =
-        (member.member_identity.member, StoredMembers::up_to(storage, member.last.index).ok());
+    let id = member.member_identity.member;
+    let stored = StoredMembers::up_to(storage, member.last.index).ok();
     // A data folder in format version 1 may not record its host id, so fall back to the member
     // table.
     let listed = stored.as_ref().and_then(|stored| Some(stored.table().get(id)?.host));

@@ -141,7 +141,8 @@ fn decide_group(group: u64, all: &[Found<'_>]) -> Result<Option<Decision>, TwoHi
     let history = one_history(group, all)?;
     let by_log = |found: &&Found<'_>| found.member.last;
     let by_worth = |it: &&Found<'_>| (it.member.can_continue(), it.member.snapshot, it.member.last);
-    let (newest, best) = (history.iter().max_by_key(by_log), history.iter().max_by_key(by_worth));
+    let newest = history.iter().max_by_key(by_log);
+    let best = history.iter().max_by_key(by_worth);
     let (Some(newest), Some(best)) = (newest, best) else { return Ok(None) };
     let counting = || history.iter().filter(|found| found.counts());
     let surviving = |voters: &[u64]| {
@@ -217,8 +218,10 @@ mod tests {
     fn survey(host: u64, identity: u64, last: u64, is_old_copy: bool) -> Survey {
         let member_identity =
             MemberIdentity { member: MemberId(host), identity: GroupIdentity(identity) };
-        let (term, last) = (Term(1), Position { term: Term(1), index: Index(last) });
-        let (voters, snapshot) = (vec![1, 2], Snapshot::Intact);
+        let term = Term(1);
+        let last = Position { term: Term(1), index: Index(last) };
+        let voters = vec![1, 2];
+        let snapshot = Snapshot::Intact;
         let member = Survivor { member_identity, term, last, voters, next_voters: None, snapshot };
         Survey { host: Some(host), folder: 0, starts: 1, is_old_copy, groups: [(1, member)].into() }
     }

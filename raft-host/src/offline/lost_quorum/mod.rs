@@ -105,7 +105,8 @@ fn recover_all(
              folder, which may have newer writes"
         ))
     })?;
-    let (mut plans, mut all) = (Vec::new(), Vec::new());
+    let mut plans = Vec::new();
+    let mut all = Vec::new();
     for own in opened.iter().zip(0..) {
         plans.push(RecoveryPlan::new(own, &surveys, &decisions)?);
         all.push(Changes::new(own, &surveys, &decisions)?);
@@ -119,16 +120,19 @@ fn recover_all(
         |folder| of_host(folder, HostRecords::read).map(|it| it.own.map_or(0, |it| it.start));
     let mut recovered = Vec::new();
     for decision in decisions.iter().filter(|it| is_resumed || it.outcome == Outcome::Recovered) {
-        let (group, folder) = (decision.group, &opened[decision.best]);
+        let group = decision.group;
+        let folder = &opened[decision.best];
         if let Some(continued) = Continued::read(&folder.group(group)?)?
             && continued.starts == starts(folder)?
         {
-            let (folder, last) = (folders[decision.best].to_owned(), continued.kept.0);
+            let folder = folders[decision.best].to_owned();
+            let last = continued.kept.0;
             recovered.push(Recovered { group, folder, last });
         }
     }
     for (plan, folder) in plans.iter_mut().zip(opened) {
-        let (last, starts) = (of_host(folder, LastRecovery::read)?, starts(folder)?);
+        let last = of_host(folder, LastRecovery::read)?;
+        let starts = starts(folder)?;
         plan.set_aside = last.filter(|last| last.starts == starts).and_then(|last| last.set_aside);
     }
     Ok((recovered, plans))

@@ -101,7 +101,8 @@ impl RecoveryPlan {
         let mut plan = Self { own_report: report::write(own), ..Self::default() };
         let are_hosts_lost = decisions.iter().any(|it| it.outcome == Outcome::Recovered);
         for decision in decisions.iter().filter(|it| own.groups.contains_key(&it.group)) {
-            let (group, step) = (decision.group, step(decision, surveys, place));
+            let group = decision.group;
+            let step = step(decision, surveys, place);
             if matches!(step.action, RecoveryAction::Continue | RecoveryAction::Keep) {
                 plan.rejoining.extend(rejoining(
                     decision,
@@ -141,7 +142,8 @@ impl RecoveryPlan {
 
 impl RecoveryStep {
     const fn left_out(group: u64) -> Self {
-        let (action, newest_host) = (RecoveryAction::LeaveOut, None);
+        let action = RecoveryAction::LeaveOut;
+        let newest_host = None;
         Self { group, action, newest_host, last: 0, own_last: 0, voters: 0, surviving_voters: 0 }
     }
 }
@@ -227,7 +229,8 @@ fn rejoining(
     (folder, place): (&Folder, usize),
     are_hosts_lost: bool,
 ) -> Vec<Rejoining> {
-    let (group, own) = (decision.group, &surveys[place]);
+    let group = decision.group;
+    let own = &surveys[place];
     if !are_hosts_lost && decision.leaving.is_empty() {
         return Vec::new();
     }

@@ -78,8 +78,9 @@ pub(super) fn write(survey: &Survey) -> String {
         "{MAGIC} {format}\nhost {host} folder {folder:032x} starts {starts} old-copy {old_copy}\n"
     );
     for (group, Survivor { member_identity, term, last, voters, next_voters, snapshot }) in groups {
-        let (identity, member, voters) =
-            (member_identity.identity.0, member_identity.member, list(voters));
+        let identity = member_identity.identity.0;
+        let member = member_identity.member;
+        let voters = list(voters);
         // Writing to a string cannot fail.
         let _ = write!(
             text,
@@ -107,7 +108,8 @@ fn list(numbers: &[u64]) -> String {
 /// Parses a text that contains one or more survivor reports.
 pub(super) fn read(text: &str) -> Result<Vec<Survey>, Defect> {
     let words = words(text);
-    let (mut rest, mut surveys) = (&words[..], Vec::new());
+    let mut rest = &words[..];
+    let mut surveys = Vec::new();
     while surveys.is_empty() || !rest.is_empty() {
         let format = match rest {
             [MAGIC, format, ..] => format.parse().map_err(|_| Defect::Changed)?,
@@ -118,7 +120,8 @@ pub(super) fn read(text: &str) -> Result<Vec<Survey>, Defect> {
             return Err(Defect::LaterFormat(format));
         }
         let end = rest.iter().position(|word| *word == END).ok_or(Defect::Cut)?;
-        let (expected, found) = (checksum(&rest[..end]), rest.get(end + 1).ok_or(Defect::Cut)?);
+        let expected = checksum(&rest[..end]);
+        let found = rest.get(end + 1).ok_or(Defect::Cut)?;
         if expected != *found {
             return Err(if expected.starts_with(found) { Defect::Cut } else { Defect::Changed });
         }
@@ -154,7 +157,8 @@ impl<'a> Fields<'a> {
             host => Some(host.parse().ok()?),
         };
         let folder = u128::from_str_radix(self.value("folder")?, 16).ok()?;
-        let (starts, is_old_copy) = (self.number("starts")?, self.value("old-copy")? != "no");
+        let starts = self.number("starts")?;
+        let is_old_copy = self.value("old-copy")? != "no";
         let mut groups = BTreeMap::new();
         while !self.0.is_empty() {
             groups.insert(self.number("group")?, self.survivor()?);
@@ -201,14 +205,16 @@ mod tests {
                 MemberIdentity { member: MemberId(random()), identity: GroupIdentity(random()) };
             let last = Position { term: Term(random()), index: Index(random()) };
             let voters = (0..random() % 4).map(|_| random()).collect();
-            let (term, next_voters) = (Term(random()), (seed % 5 == 1).then(|| vec![random()]));
+            let term = Term(random());
+            let next_voters = (seed % 5 == 1).then(|| vec![random()]);
             let snapshot = DAMAGES.get(seed as usize % 7).map_or(Snapshot::Intact, |it| it.0);
             groups.insert(
                 random(),
                 Survivor { member_identity, term, last, voters, next_voters, snapshot },
             );
         }
-        let (host, folder) = (Some(random()).filter(|host| host % 5 > 0), random().into());
+        let host = Some(random()).filter(|host| host % 5 > 0);
+        let folder = random().into();
         Survey { host, folder, starts: random(), is_old_copy: seed.is_multiple_of(3), groups }
     }
 
@@ -217,7 +223,8 @@ mod tests {
         for seed in 0..100 {
             let text = write(&survey(seed));
             let from_windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
-            let (fenced, quoted) = (format!("```text\n{text}```\n"), text.replace('\n', "\n> "));
+            let fenced = format!("```text\n{text}```\n");
+            let quoted = text.replace('\n', "\n> ");
             for text in
                 [&text, &from_windows, &fenced, &quoted, &text.replace(' ', "\n  "), text.trim()]
             {

@@ -98,6 +98,7 @@ pub(super) fn node(
     let index = storage.membership_index()?;
     let (stored, _) = storage.initial_state().map_err(failed)?;
     // Use the configuration as of the last entry that is known to be committed.
-    (config.applied, config.membership_index) = (index.max(stored.commit), Some(index));
+    config.applied = index.max(stored.commit);
+    config.membership_index = Some(index);
     Node::new(&config, storage.clone()).map_err(failed)
 }

@@ -135,7 +135,8 @@ struct Situation {
 
 impl Situation {
     fn new(folder: &Folder, reports: &[&str]) -> Result<Self, Error> {
-        let (mut surveys, now) = (read_reports(reports)?, survey(folder)?);
+        let mut surveys = read_reports(reports)?;
+        let now = survey(folder)?;
         let given = surveys.iter().position(|survey| survey.folder == now.folder);
         let given = given.map(|place| surveys.remove(place));
         let (own, done) = match repetition(folder, &now, given.as_ref(), &surveys)? {
@@ -189,11 +190,13 @@ impl Situation {
         let Self { surveys, own, decisions, done } = self;
         let mut plan = RecoveryPlan::new((folder, *own), surveys, decisions)?;
         if let Some(done) = done {
-            (plan.is_repetition, plan.set_aside) = (true, done.set_aside.clone());
+            plan.is_repetition = true;
+            plan.set_aside = done.set_aside.clone();
             return Ok((plan, None));
         }
         let changes = Changes::new((folder, *own), surveys, decisions)?;
-        (plan.has_changes, plan.set_aside) = (!changes.is_empty(), changes.set_aside.clone());
+        plan.has_changes = !changes.is_empty();
+        plan.set_aside = changes.set_aside.clone();
         Ok((plan, Some(changes)))
     }
 }
@@ -230,7 +233,8 @@ fn is_repaired_or_lost(before: &Survey, now: &Survey) -> bool {
     before.groups.iter().any(|(group, member)| {
         let now = now.groups.get(group).filter(|now| now.member_identity == member.member_identity);
         now.is_some_and(|now| {
-            let (before, now) = (member.snapshot, now.snapshot);
+            let before = member.snapshot;
+            let now = now.snapshot;
             before < Snapshot::Superseded && now > before || now == Snapshot::Lost && now < before
         })
     })

@@ -57,9 +57,11 @@ impl Control {
     /// Opens the control channel, through which the CLI reaches the host that runs on this folder.
     pub(super) fn start(folder: &Path, handler: Handler, link: &Arc<Link>) -> io::Result<Self> {
         let (handle, stop) = UnixStream::pair()?;
-        let (handle, stop) = (socket(handle), socket(stop));
+        let handle = socket(handle);
+        let stop = socket(stop);
         let (published, listener) = Published::new(folder)?;
-        let (unidentified, sessions) = (Vec::new(), Vec::new());
+        let unidentified = Vec::new();
+        let sessions = Vec::new();
         let server = Server { handler, published, listener, stop, unidentified, sessions };
         link.spawn(ThreadKind::Control, |link| server.run(link))?;
         Ok(Self(handle))
@@ -156,7 +158,8 @@ impl Server {
         let ended = self.sessions.extract_if(.., |(thread, _)| thread.is_finished());
         ended.for_each(|(thread, _)| drop(thread.join()));
         if self.sessions.len() < MAX_SESSIONS {
-            let (own, link) = (Arc::clone(&socket), Arc::clone(link));
+            let own = Arc::clone(&socket);
+            let link = Arc::clone(link);
             let handler = self.handler;
             let builder = thread::Builder::new().name("raftcore-tool".to_owned());
             // Ignore an I/O error while serving the client. It means that the client has

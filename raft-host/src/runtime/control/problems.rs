@@ -32,7 +32,8 @@ impl Problem {
     }
 
     fn to_json(&self, (subject, id): (&str, u64), now: Duration) -> String {
-        let (text, age) = (json::string(&self.text), now.saturating_sub(self.at).as_secs());
+        let text = json::string(&self.text);
+        let age = now.saturating_sub(self.at).as_secs();
         json::object(&[(subject, &id), ("seconds_ago", &age), ("text", &text)])
     }
 }
@@ -84,7 +85,8 @@ mod tests {
 
     #[test]
     fn stored_problems_are_bounded_and_reconnecting_clears_a_connection_error() {
-        let (mut problems, at) = (Problems::default(), Duration::from_secs);
+        let mut problems = Problems::default();
+        let at = Duration::from_secs;
         for id in 1..=100 {
             problems.note(&Event::Warning { group: id, reason: "é".repeat(5000) }, at(id));
             problems.note(&Event::Connection { host: id, error: Some("a\n".into()) }, at(id));

@@ -23,7 +23,8 @@ pub(crate) fn status(link: &Link, wanted: &[u64]) -> String {
         tables.any(|members| members.is_empty() || members.iter().any(|it| it.host == host))
     };
     let (warnings, connection_errors) = {
-        let (now, problems) = (link.now(), lock(&link.problems));
+        let now = link.now();
+        let problems = lock(&link.problems);
         (problems.warnings(is_wanted, now), problems.connections(is_needed, now))
     };
     let groups: Vec<String> = groups.iter().map(Status::to_json).collect();

@@ -36,9 +36,12 @@ impl StateMachine for Empty {
 fn only_voter(disk: &SimDisk) -> (Host, Group, Receiver<String>) {
     let (sender, events) = channel();
     let mut options = Options::new(1, [(1, "127.0.0.1:0")]);
-    (options.election_timeout, options.timeout) = (Duration::from_millis(100), PATIENCE);
-    (options.first_start, options.control) = (FirstStart::Found, false);
-    (options.log.segment_bytes, options.log.reserve_bytes) = (256 << 10, 256 << 10);
+    options.election_timeout = Duration::from_millis(100);
+    options.timeout = PATIENCE;
+    options.first_start = FirstStart::Found;
+    options.control = false;
+    options.log.segment_bytes = 256 << 10;
+    options.log.reserve_bytes = 256 << 10;
     options.on_event = Some(Arc::new(move |event| drop(sender.send(event.to_string()))));
     let folder = Folder::open_on(Arc::new(disk.clone()), &options.log).unwrap();
     let runtime = Runtime::start(folder, Path::new(""), Setup::check(&options, true).unwrap());
@@ -83,7 +86,8 @@ fn a_host_whose_disk_hangs_is_neither_ready_nor_leader_until_it_recovers() {
 fn a_leader_only_task_ends_while_the_disk_hangs_and_starts_again_in_a_later_term() {
     let disk = SimDisk::new(1);
     let (_host, group, _) = only_voter(&disk);
-    let ((sender, started), leader) = (channel(), group.clone());
+    let (sender, started) = channel();
+    let leader = group.clone();
     thread::spawn(move || leader.lead(|leadership| drop(sender.send(leadership.clone()))));
     let first = started.recv_timeout(PATIENCE).unwrap();
     disk.hang(true);

@@ -118,7 +118,8 @@ impl Credentials {
         client.resumption = Resumption::disabled();
         server.session_storage = Arc::new(NoServerSessionStorage {});
         server.send_tls13_tickets = 0;
-        let (client, server) = (Arc::new(client), Arc::new(server));
+        let client = Arc::new(client);
+        let server = Arc::new(server);
         Ok(Self { contents, client, server, expiry, chain, roots, client_verifier })
     }
 
@@ -135,7 +136,9 @@ impl Credentials {
     }
 
     fn verify(&self, names: &[ServerName<'_>]) -> Result<(), rustls::Error> {
-        let (own, intermediates, now) = (&self.chain[0], &self.chain[1..], UnixTime::now());
+        let own = &self.chain[0];
+        let intermediates = &self.chain[1..];
+        let now = UnixTime::now();
         let algorithms = self.client.crypto_provider().signature_verification_algorithms.all;
         let parsed = ParsedCertificate::try_from(own)?;
         let roots = &self.roots;

@@ -87,8 +87,10 @@ pub(in crate::runtime) fn refusal(error: &Error) -> Option<String> {
 
 /// Formats a time as `2031-05-17 09:30 UTC`.
 fn date(time: UnixTime) -> String {
-    let (mut days, minutes) = (time.as_secs() / 86_400, time.as_secs() % 86_400 / 60);
-    let (mut year, mut month) = (1970u64, 1);
+    let mut days = time.as_secs() / 86_400;
+    let minutes = time.as_secs() % 86_400 / 60;
+    let mut year = 1970u64;
+    let mut month = 1;
     loop {
         let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
         let in_month = match month {
@@ -97,7 +99,9 @@ fn date(time: UnixTime) -> String {
             _ => 31,
         };
         if days < in_month {
-            let (day, hour, minute) = (days + 1, minutes / 60, minutes % 60);
+            let day = days + 1;
+            let hour = minutes / 60;
+            let minute = minutes % 60;
             return format!("{year}-{month:02}-{day:02} {hour:02}:{minute:02} UTC");
         }
         days -= in_month;

@@ -83,7 +83,8 @@ impl Identity {
             // Never replace a working certificate with a broken one.
             Err(cause) if self.defect().is_none() => failed(cause),
             checked => {
-                (self.credentials, self.refused) = (renewed, None);
+                self.credentials = renewed;
+                self.refused = None;
                 checked.err()
             }
         }

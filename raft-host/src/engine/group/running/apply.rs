@@ -52,7 +52,8 @@ impl Running {
         self.note_failure(&application, context)?;
         let (last, to_digest) = application.to_digest.take().unwrap_or((Index(u64::MAX), vec![]));
         let Application { batches, results, has_member_requests, mut failure, .. } = application;
-        let (commands, in_flight) = (results.len(), self.calls.proposals.in_flight());
+        let commands = results.len();
+        let in_flight = self.calls.proposals.in_flight();
         let unknown =
             |(_, it): &(_, Failure)| Error::new(ErrorKind::OutcomeUnknown, it.to_string());
         let unknown = failure.as_ref().map(unknown);
@@ -91,7 +92,8 @@ impl Running {
         self.to_apply.splice(..0, unfinished);
         self.digests.wanted = to_digest;
         self.drop_lost_skips(context)?;
-        let (applied, commands) = (self.applied.position.index.0, self.applied.state.commands);
+        let applied = self.applied.position.index.0;
+        let commands = self.applied.state.commands;
         if self.applied.state.machine_version != version {
             context.publish(self.status(context));
         }
@@ -180,7 +182,8 @@ impl Running {
                     && let Some((kind, body)) = part.next().filter(|_| result.is_some())
                     && let Some(Command::Members(request)) = Command::read(kind, body)
                 {
-                    (result, changes_members) = (Some(self.applied.on_request(request)), true);
+                    result = Some(self.applied.on_request(request));
+                    changes_members = true;
                 }
                 let result = result.or_else(|| results.unknown.clone().map(Err));
                 if let Some((proposal, result)) = proposals.get(place).zip(result) {

@@ -158,7 +158,8 @@ impl Running {
             .filter(is_silent)
             .map(|route| route.host.0)
             .collect();
-        let (has_leader, is_quorum_lost) = (self.leader().is_some(), self.is_quorum_lost(context));
+        let has_leader = self.leader().is_some();
+        let is_quorum_lost = self.is_quorum_lost(context);
         let has_disagreement = self.has_disagreement();
         let is_disk_full = context.disk.is_space_short;
         let is_machine_late = self.backlog.is_late;

@@ -60,7 +60,8 @@ impl Running {
         self.deadline_timer.alarm = None;
         let is_due_here = self.leading_term() > 0 && self.calls.proposals.has_version_two;
         let Some(deadline) = self.deadline_timer.deadline.filter(|_| is_due_here) else { return };
-        let (now, time) = (context.now(), self.next_time(context));
+        let now = context.now();
+        let time = self.next_time(context);
         if time < deadline {
             self.deadline_timer.alarm =
                 Some(now + Duration::from_micros(deadline - time).min(MAX_ALARM));

@@ -77,8 +77,9 @@ impl Running {
     /// transfer to that member would be useless. So the transfer starts only if some voter has been
     /// healthier for a substantial part of the time that the leader has been unhealthy.
     fn hand_over_if_unwell(&mut self, context: &mut Context) {
-        let (now, timeout, health) =
-            (context.now(), context.election_timeout(), self.own_health(context));
+        let now = context.now();
+        let timeout = context.election_timeout();
+        let health = self.own_health(context);
         let is_well = health == Health::Healthy && self.can_commit(context);
         let better = match health {
             _ if is_well => Vec::new(),
@@ -139,7 +140,8 @@ impl Running {
         if !self.is_majority(|voter| may_store(self.health_of(voter, context))) {
             return Vec::new();
         }
-        let (own, timeout) = (self.observe_self(context), context.election_timeout());
+        let own = self.observe_self(context);
+        let timeout = context.election_timeout();
         // Consider every voter as a successor, even one that is waiting to be removed. An unhealthy
         // leader may be unable to commit anything. It can then neither complete nor refuse the
         // removal. If that voter is the only healthier one, excluding it would leave the group

@@ -104,7 +104,8 @@ impl Running {
         // current term.
         let is_current = self.applied.position.term.0 == self.term();
         let has_all = is_current && applied >= commit;
-        let (now, limit) = (context.now(), context.election_timeout());
+        let now = context.now();
+        let limit = context.election_timeout();
         match &mut self.health.lag {
             // Start measuring the lag, but leave the first verdict to the next tick. Right now,
             // this member could wrongly look caught up. Below protocol version 3, a heartbeat's
@@ -128,10 +129,12 @@ impl Running {
     fn tick_contacts(&mut self, context: &Context) {
         let Some(mut leadership) = self.leadership.take() else { return };
         leadership.clock += context.tick();
-        let (commit, members) = (self.node.hard_state().commit, &self.applied.state.members);
+        let commit = self.node.hard_state().commit;
+        let members = &self.applied.state.members;
         leadership.contacts.retain(|(member, _)| members.get(*member).is_some());
         for member in members.iter().filter(|member| member.id != self.own) {
-            let (clock, route) = (leadership.clock, self.route_of(member));
+            let clock = leadership.clock;
+            let route = self.route_of(member);
             let contact = leadership.contact_mut(member.id);
             let missed = contact.missed_heartbeats.saturating_add((!self.rest.is_resting()).into());
             contact.missed_heartbeats = missed;
@@ -177,7 +180,8 @@ impl Running {
     }
 
     fn send_health_report(&mut self, context: &mut Context) {
-        (self.health.reported, self.health.is_report_due) = (self.health_report(context), false);
+        self.health.reported = self.health_report(context);
+        self.health.is_report_due = false;
         self.tell_leader(self.health.reported, context);
     }
 
@@ -232,7 +236,8 @@ impl Running {
         {
             leadership.invitations.on_response(member);
             let contact = leadership.contact_mut(member);
-            (contact.answered, contact.missed_heartbeats) = (Some(now), 0);
+            contact.answered = Some(now);
+            contact.missed_heartbeats = 0;
             if let Body::AppendResponse(AppendResponse { index, rejection: None }) = body {
                 contact.stored = *index;
             }
@@ -313,7 +318,8 @@ impl Running {
 
     /// Whether the member's host is running, but no longer has the member's data.
     pub(super) fn is_lost(&self, member: &Member, context: &Context) -> bool {
-        let (route, directory) = (self.route_of(member), &context.peers.directory);
+        let route = self.route_of(member);
+        let directory = &context.peers.directory;
         self.leadership.as_ref().is_some_and(|it| it.invitations.is_emptied(member.id))
             || route.folder.is_some()
                 && !directory.is_connected(route)

@@ -105,7 +105,8 @@ impl Running {
         }
         let agreed_offset = self.agreed_offset(context);
         let Some(leadership) = &mut self.leadership else { return };
-        (leadership.should_plan, leadership.agreed_offset) = (true, agreed_offset);
+        leadership.should_plan = true;
+        leadership.agreed_offset = agreed_offset;
         let lacks_place =
             |it: &Member| it.id != self.own && !is_in_place(it, &context.peers.directory);
         // Send no invitations until this leader has caught up with its log, because its member
@@ -144,7 +145,8 @@ impl Running {
             return Ok(());
         };
         leadership.should_plan = false;
-        let (applied, last_step) = (self.applied.position, leadership.last_step);
+        let applied = self.applied.position;
+        let last_step = leadership.last_step;
         if last_step > applied.index || self.applied.configuration.is_joint() {
             return Ok(());
         }
@@ -171,7 +173,8 @@ impl Running {
     /// been pending, and which hosts have accepted an invitation to join.
     fn prepare_plan(&mut self, context: &Context) {
         let Some(leadership) = &mut self.leadership else { return };
-        let (now, members) = (context.now(), &self.applied.state.members);
+        let now = context.now();
+        let members = &self.applied.state.members;
         let first = members.leaving().first().map(|member| member.id);
         let since = leadership.removal.filter(|(member, _)| Some(*member) == first);
         leadership.removal = since.or(first.map(|member| (member, now)));
@@ -185,7 +188,8 @@ impl Running {
         context: &Context,
         decide: impl FnOnce(&Situation<'_>) -> T,
     ) -> T {
-        let (state, timeout) = (&self.applied.state, context.election_timeout());
+        let state = &self.applied.state;
+        let timeout = context.election_timeout();
         // A voter is removed only if a majority of the remaining voters is live. Otherwise the
         // removal waits, and the leader may refuse it once it is overdue. A learner that is about
         // to become a voter could complete that majority. So allow more time if there is such a
@@ -232,7 +236,8 @@ impl Running {
                 invitee: None,
             };
         };
-        let (route, directory) = (self.route_of(member), &context.peers.directory);
+        let route = self.route_of(member);
+        let directory = &context.peers.directory;
         let link = directory.link(route).filter(|_| route.folder.is_some());
         let is_connected = leadership.invitations.is_connected(member.id, route, directory);
         let has_last_step =

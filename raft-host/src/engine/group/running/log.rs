@@ -32,7 +32,8 @@ pub(super) struct NodeLog {
 
 impl NodeLog {
     pub(super) fn new(log: &GroupStorage) -> Self {
-        let (log, non_blocking) = (log.clone(), log.clone().with_blocking_reads(false));
+        let non_blocking = log.clone().with_blocking_reads(false);
+        let log = log.clone();
         Self { log, non_blocking, may_wait: Cell::new(true), needs_fetch: Cell::new(false) }
     }
 }
@@ -112,7 +113,8 @@ mod tests {
     #[test]
     fn a_leader_does_not_block_on_the_disk_to_read_old_entries() {
         let mut options = Options::default();
-        (options.memory_bytes, options.segment_bytes) = (4096, 32 << 10);
+        options.memory_bytes = 4096;
+        options.segment_bytes = 32 << 10;
         let folder = Folder::open_on(Arc::new(SimDisk::new(1)), &options).unwrap();
         let storage = folder.create_group(1, ConfState::with_voters([1])).unwrap();
         for index in 1..=50 {

@@ -62,7 +62,8 @@ impl Running {
         self.report_members(context);
         self.end_replay_if_caught_up();
         if !self.work.is_restoring {
-            let (applied, commands) = (self.applied.position.index, self.applied.state.commands);
+            let applied = self.applied.position.index;
+            let commands = self.applied.state.commands;
             self.calls.reads.on_applied(applied, commands, &mut context.out);
         }
         if self.machine.is_some()
@@ -110,21 +111,24 @@ impl Running {
         }
         let batches = self.may_apply().then(|| self.take_batches(context));
         let batches = batches.filter(|batches| !batches.is_empty())?;
-        let (notes, after) = (self.notes(&batches), self.applied.position.index);
-        (self.work.apply_began, self.work.has_read_last) = (context.out.stopwatch, false);
+        let notes = self.notes(&batches);
+        let after = self.applied.position.index;
+        self.work.apply_began = context.out.stopwatch;
+        self.work.has_read_last = false;
         self.calls.proposals.is_applying = true;
         let mut application = Box::new(Application::new(batches, after, &mut self.applied.state));
         let skipped = self.skips.commands();
         let done = skipped.partition_point(|command| *command <= self.applied.state.commands);
-        (application.skipped, application.last_old) =
-            (skipped[done..].to_vec(), self.work.last_old);
+        application.skipped = skipped[done..].to_vec();
+        application.last_old = self.work.last_old;
         application.notes = notes;
         Some(Task::Apply(application))
     }
 
     pub(super) fn start_task(&mut self, task: Task, context: &mut Context) {
         if let Some(machine) = self.machine.take() {
-            let (group, state) = (self.tag.group, &self.applied.state);
+            let group = self.tag.group;
+            let state = &self.applied.state;
             let versions = Versions { format: state.version, machine: state.machine_version };
             context.out.run(Work::Call { group, machine, versions, task });
         }
@@ -171,7 +175,8 @@ impl Running {
     }
 
     fn on_persisted(&mut self, is_durable: bool) -> Result<(), Failure> {
-        (self.work.persist_at, self.work.is_volatile) = (None, !is_durable);
+        self.work.persist_at = None;
+        self.work.is_volatile = !is_durable;
         // Store the Raft configuration, so that a restart need not search the log for it. Skip this
         // if a newer configuration is already stored.
         let index = self.applied.position.index;

@@ -230,7 +230,8 @@ impl Running {
             return Some(self.route_of(member));
         }
         let newer = self.routes.newer.iter().find(|(member, _)| *member == id);
-        let (host, founders) = (HostId(id.0), &self.routes.founders);
+        let host = HostId(id.0);
+        let founders = &self.routes.founders;
         let founder =
             || founders.contains(host).then(|| Route { host, folder: founders.folder_of(host) });
         newer.map(|(_, route)| *route).or_else(founder)
@@ -274,7 +275,8 @@ impl Running {
         self.give_back_pages(context);
         self.send_to_others(&GroupFrame::Wake, context);
         if is_removed {
-            let (own, host) = (self.own, context.host().0.to_le_bytes());
+            let own = self.own;
+            let host = context.host().0.to_le_bytes();
             let answer = Ok(own.0.to_le_bytes().to_vec());
             let Self { calls, .. } = &mut self;
             calls.proposals.answer_in_flight(Kind::RemoveMember, &host, &answer, &mut context.out);

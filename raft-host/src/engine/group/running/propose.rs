@@ -17,7 +17,8 @@ use crate::types::error::{Error, ErrorKind};
 /// Notifies a host that the commands that it forwarded were not appended. If `reason` is `None`,
 /// that host forwards the commands again.
 fn refuse(part: &Forwarded, tag: GroupTag, reason: Option<&str>, context: &mut Context) {
-    let (first, origin) = (part.first, Some(part.origin));
+    let first = part.first;
+    let origin = Some(part.origin);
     let frame = GroupFrame::NotProposed { first, reason: reason.map(str::to_owned), origin };
     context.peers.send_to_group(part.sender, tag, frame);
 }
@@ -89,7 +90,8 @@ impl Running {
             return;
         }
         self.wake(context);
-        let (term, time) = (self.term(), self.next_time(context));
+        let term = self.term();
+        let time = self.next_time(context);
         let refusal = self.refusal(context);
         let may_append =
             refusal.is_none() && !context.disk.is_space_short && !self.is_overloaded(context);
@@ -173,7 +175,8 @@ impl Running {
     /// Proposes the command that records this member's data folder id, address and metadata in the
     /// member table. The command is idempotent.
     pub(super) fn propose_registration(&mut self, context: &Context) {
-        let (address, options) = (context.settings.address.as_deref(), &context.settings.options);
+        let address = context.settings.address.as_deref();
+        let options = &context.settings.options;
         let command = register(self.own, context.disk.id(), address, Some(&options.metadata));
         let deadline = context.now().saturating_add(context.settings.options.timeout);
         self.calls.proposals.push(Proposal::new(None, Kind::Register, command, deadline));

@@ -105,7 +105,8 @@ impl Running {
         result: Result<(), Failure>,
         context: &mut Context,
     ) -> Result<(), Failure> {
-        (self.replication.is_fetching, self.replication.has_fetched) = (false, true);
+        self.replication.is_fetching = false;
+        self.replication.has_fetched = true;
         match result {
             Ok(()) => self.node.retry_appends()?,
             // Only warn if the disk read failed. The read is retried after the next heartbeat

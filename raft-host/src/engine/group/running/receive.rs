@@ -145,7 +145,8 @@ impl Running {
         mut message: Message,
         context: &mut Context,
     ) -> Result<(), Failure> {
-        let (from, to) = (MemberId::from(message.from), MemberId::from(message.to));
+        let from = MemberId::from(message.from);
+        let to = MemberId::from(message.to);
         if tag != self.tag {
             let host = sender.endpoint.host;
             let reason = format!(

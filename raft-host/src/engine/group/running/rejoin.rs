@@ -74,7 +74,8 @@ impl Running {
         records: GroupRecords,
         context: &mut Context,
     ) -> PendingMember {
-        let (storage, mark) = (self.storage.clone(), self.mark(context));
+        let storage = self.storage.clone();
+        let mark = self.mark(context);
         context.saves.end(self.tag.group);
         context.restores.end(self.tag.group);
         let (calls, mut machine) = self.into_parts(false, context);

@@ -43,7 +43,8 @@ impl Running {
     pub(in crate::engine::group) fn report(&self, nonce: u64, machine_version: u32) -> Report {
         let applied =
             self.applied.position.index.0 - u64::from(self.digests.wanted.contains(&nonce));
-        let (digest, history) = (self.digests.get(nonce), self.history());
+        let digest = self.digests.get(nonce);
+        let history = self.history();
         Report { nonce, machine_version, applied, is_stopped: false, digest, history }
     }
 
@@ -55,7 +56,8 @@ impl Running {
                 format!("the digest of the state could not be computed: {failure}"),
             );
         };
-        let (entry, commands) = (self.applied.position.index.0, self.applied.state.commands);
+        let entry = self.applied.position.index.0;
+        let commands = self.applied.state.commands;
         self.digests.on_made(Digest { entry, commands, value: made.inspect_err(warn).ok() });
         // Verify the stored snapshot too, because a restart would load the state from it.
         self.check_snapshot(context);
@@ -70,7 +72,9 @@ impl Running {
         context: &mut Context,
     ) -> Result<(), Failure> {
         if let Some((entry, Failure::InCommand { command, place, cause })) = &application.failure {
-            let (command, entry, place) = (*command, *entry, *place);
+            let command = *command;
+            let entry = *entry;
+            let place = *place;
             Failed { command, entry, place, reason: cause.to_string() }.write(&self.storage)?;
             context.disk.request_sync();
         } else if self.failed.take_if(|command| *command <= self.applied.state.commands).is_some() {

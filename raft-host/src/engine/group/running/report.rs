@@ -45,7 +45,8 @@ impl Running {
         members.resize_with(table.len(), MemberStatus::default);
         members.shrink_to_fit();
         for (shown, member) in members.iter_mut().zip(table) {
-            let (route, is_lost) = (self.route_of(member), self.is_lost(member, context));
+            let route = self.route_of(member);
+            let is_lost = self.is_lost(member, context);
             let peer = progress.iter().find(|peer| MemberId::from(peer.id) == member.id);
             let link = context.peers.directory.link(route);
             let mut address = std::mem::take(&mut shown.address);
@@ -89,7 +90,8 @@ impl Running {
     /// Emits `Event::Leader` if the leader or the term has changed. If this member is the leader,
     /// it delays the event until it has applied an entry of its own term.
     pub(super) fn report_leader(&mut self, context: &mut Context) {
-        let (host, term) = (self.leader().map(|leader| leader.host), self.term());
+        let host = self.leader().map(|leader| leader.host);
+        let term = self.term();
         let is_behind = self.is_leader() && self.applied.position.term != Term(term);
         if !is_behind && self.reported.leader.replace((host, term)) != Some((host, term)) {
             context.out.event(Event::Leader {
@@ -122,7 +124,8 @@ impl Running {
         let has_address =
             |host| listed.iter().any(|listing| listing.0.host == host && listing.1.is_some());
         let first_members = &mut self.routes.first_members;
-        let (members, before) = (&self.applied.state.members, first_members.len());
+        let members = &self.applied.state.members;
+        let before = first_members.len();
         first_members.retain(|first| {
             !has_address(first.0.host) && !members.was_removed(first.0.host.as_founder())
         });

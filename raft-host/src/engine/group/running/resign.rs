@@ -40,13 +40,15 @@ impl Running {
         if term == 0 || term != self.watched_term() {
             return;
         }
-        let (now, timeout) = (context.now(), context.election_timeout());
+        let now = context.now();
+        let timeout = context.election_timeout();
         let recent = self.resignation.take();
         let recent = recent.filter(|it| now < it.next_attempt + timeout * FORGET_ELECTION_TIMEOUTS);
         let pause = recent.map_or(Duration::ZERO, |recent| {
             (recent.pause * 2).max(timeout).min(timeout * MAX_PAUSE_ELECTION_TIMEOUTS)
         });
-        let (next_attempt, offered) = (now + pause, self.own);
+        let next_attempt = now + pause;
+        let offered = self.own;
         self.resignation = Some(Box::new(Resignation { term, pause, next_attempt, offered }));
         self.wake(context);
         self.finish_waits(context);
@@ -83,7 +85,8 @@ impl Running {
         self.offer_leadership(next, context);
         if let Some(resignation) = &mut self.resignation {
             let patience = context.election_timeout() * OFFER_ELECTION_TIMEOUTS;
-            (resignation.offered, resignation.next_attempt) = (next, context.now() + patience);
+            resignation.offered = next;
+            resignation.next_attempt = context.now() + patience;
         }
         Ok(())
     }

@@ -99,7 +99,8 @@ impl Running {
 
     /// Whether the log has grown enough since the last snapshot, or a snapshot was requested.
     fn is_save_due(&self, context: &Context) -> bool {
-        let (options, is_space_short) = (&context.settings.options, context.disk.space.is_short);
+        let options = &context.settings.options;
+        let is_space_short = context.disk.space.is_short;
         let is_needed = self.snapshots.is_wanted() || is_space_short;
         self.snapshots.is_due(options, is_space_short, context.now())
             && (is_needed || !self.awaits_first_version())
@@ -163,7 +164,8 @@ impl Running {
     /// Handles the result of a job that wrote a snapshot.
     pub(crate) fn on_saved(&mut self, saved: Saved, context: &mut Context) -> Result<(), Failure> {
         context.saves.end(self.tag.group);
-        let (group, stored) = (self.tag.group, self.storage.snapshot()?.index());
+        let group = self.tag.group;
+        let stored = self.storage.snapshot()?.index();
         let replaces = self.snapshots.is_unreadable() && stored == self.snapshots.last();
         let is_needless = |index| index < stored || index == stored && !replaces;
         if saved.as_ref().is_ok_and(|(snapshot, _)| is_needless(snapshot.index())) {
@@ -227,9 +229,12 @@ impl Running {
             return Ok(());
         }
         let snapshot = Arc::new(self.storage.snapshot()?);
-        let (to, from, term) = (order.member, self.node.id(), Term(order.term));
+        let to = order.member;
+        let from = self.node.id();
+        let term = Term(order.term);
         let message = &Message { to, from, term, body: Body::Snapshot(Arc::clone(&snapshot)) };
-        let (route, snapshot) = (self.route_to(to.into()), &*snapshot);
+        let route = self.route_to(to.into());
+        let snapshot = &*snapshot;
         let route = route.filter(|_| self.skips.is_agreed_with(to.into()));
         if !configuration_of(&snapshot.conf_state)?.contains(message.to) {
             // The stored snapshot's configuration does not include the new member, so the member

@@ -184,7 +184,8 @@ impl Running {
         self.snapshots.on_loaded(snapshot.index(), last_bytes, entries, log_bytes);
         self.set_deadline(self.machine.as_ref().and_then(|machine| machine.deadline));
         self.clock.observe(state.time, context.now());
-        (self.applied.position, self.applied.state) = (position, state);
+        self.applied.position = position;
+        self.applied.state = state;
         self.applied.configuration = configuration;
         self.list_members(context);
         Ok(())
@@ -229,7 +230,8 @@ impl Running {
         for &(host, folder) in &self.routes.founders.0 {
             let Some(founder) = folder.map(|folder| Endpoint { host, folder }) else { continue };
             if founder != context.endpoint() {
-                let (group, answer) = (self.tag.group, self.answer_founding_query(founder));
+                let group = self.tag.group;
+                let answer = self.answer_founding_query(founder);
                 context.send_after_sync(founder, Frame::FoundingAnswer { group, answer });
             }
         }

@@ -157,7 +157,8 @@ impl Running {
     /// member table records which host runs each member. Fails if the table names a different host,
     /// or if the member was removed.
     fn check_own_member(&self, context: &mut Context) -> Result<(), Failure> {
-        let (members, opener) = (&self.applied.state.members, context.host());
+        let members = &self.applied.state.members;
+        let opener = context.host();
         match members.get(self.own) {
             _ if self.applied.position.index < self.recovered_at => Ok(()),
             Some(own) if own.host != opener => Err(Failure::WrongHost { owner: own.host, opener }),
