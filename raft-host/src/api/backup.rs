@@ -10,7 +10,7 @@ use crate::engine::{BackupSlot, OperationKind, Reader, Source, panic_text};
 use crate::runtime::Link;
 use crate::runtime::calls::{Callback, check_may_wait};
 use crate::runtime::pending::Pending;
-use crate::types::error::{Answer, Error, ErrorKind};
+use crate::types::error::{Answer, Error};
 use crate::types::lock;
 
 /// No timeout: saving a snapshot of a large state machine may take arbitrarily long.
@@ -135,7 +135,7 @@ impl Backup {
             && let Some(backup) = lock(&shared).take()
         {
             let reason = format!("cannot start the backup thread: {error}");
-            backup.end(Err(Error::new(ErrorKind::NotAccepted, reason)));
+            backup.end(Err(Error::not_accepted(reason)));
         }
     }
 

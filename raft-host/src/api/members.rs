@@ -257,7 +257,7 @@ impl Group {
         if self.status().members.is_empty() {
             let reason =
                 "this host does not know the members yet: make the call on a host that is a member";
-            return Err(Error::new(ErrorKind::NotAccepted, reason));
+            return Err(Error::not_accepted(reason));
         }
         Ok(())
     }

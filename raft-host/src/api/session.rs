@@ -151,7 +151,7 @@ mod tests {
     fn the_retry_window_of_a_session_command_starts_only_when_an_attempt_fails() {
         let mut sent = Sent { last: 2, ..Sent::default() };
         assert_eq!([sent.on_sent(1), sent.on_sent(2)], [1, 1]);
-        sent.on_answer(1, &Err(Error::new(ErrorKind::OutcomeUnknown, "")));
+        sent.on_answer(1, &Err(Error::unknown("")));
         for (later, needed) in [(REPEAT_WITHIN - 1, 1), (REPEAT_WITHIN, 2), (9 * REPEAT_WITHIN, 2)]
         {
             sent.last = 2 + later;

@@ -10,7 +10,7 @@ use raftcore_log::Folder;
 pub use crate::engine::cure_if_undecodable;
 use crate::engine::replay_file::{CRASHES_TO_BLAME, Span, Suspect, read_suspects};
 use crate::engine::{Failed, GroupRecords, HOST_GROUP, HostRecords, Repairs};
-use crate::types::error::{Error, ErrorKind};
+use crate::types::error::Error;
 
 /// Returns the id of the host that the folder belongs to. If the folder was refused as an outdated
 /// copy of that host's data, also returns the reason.
@@ -87,7 +87,7 @@ pub fn skip_command(folder: &Folder, group: u64, index: u64) -> Result<(), Error
              stopped at it"
             .to_owned(),
     };
-    Err(Error::new(ErrorKind::NotAccepted, reason))
+    Err(Error::not_accepted(reason))
 }
 
 /// A command that the host was applying when its process last ended. The command may have crashed

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::engine::buffers::KEPT_ITEMS;
 use crate::engine::{Ask, Operation, OperationKind, Request};
-use crate::types::error::{Answer, Error, ErrorKind};
+use crate::types::error::{Answer, Error, ErrorKind, number_answer};
 use crate::types::lock;
 
 /// Receives the result of a call, on a host thread. It must not make blocking calls on the host.
@@ -398,7 +398,7 @@ impl Calls {
             if let (Kind::LeadershipWatch(term), Some(receiver)) = (kind, inner.take(call)) {
                 let resign = OperationKind::Resign { term, has_failed: false };
                 inner.push(Operation::new(receiver.group, 0, Duration::MAX, resign));
-                replies.push(Reply(receiver, Ok(0_u64.to_le_bytes().to_vec())));
+                replies.push(Reply(receiver, number_answer(0)));
             }
         }
         replies

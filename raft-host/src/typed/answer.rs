@@ -123,7 +123,7 @@ pub(super) fn decode<S: StateMachine>(answer: crate::Answer) -> Answer<S> {
         // error kind must not promise that nothing was changed.
         Ok(bytes) => decode_answer(&bytes).map_err(|why| {
             let reason = format!("the command was applied, but its result {why}");
-            crate::Error::new(ErrorKind::OutcomeUnknown, reason).into()
+            crate::Error::unknown(reason).into()
         }),
         Err(error) if error.kind == ErrorKind::Rejected => match decode_answer(&error.rejection) {
             Ok(rejection) => Err(Error::Rejected(rejection)),

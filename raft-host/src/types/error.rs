@@ -6,6 +6,11 @@ use std::fmt;
 /// The result of a call on a host or group, such as a proposal or a read.
 pub type Answer<T = Vec<u8>> = Result<T, Error>;
 
+/// The result of a call that returns a number, such as an index.
+pub(crate) fn number_answer(number: u64) -> Answer {
+    Ok(number.to_le_bytes().to_vec())
+}
+
 /// What an error means for the failed call. The numeric values never change.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[repr(i32)]
@@ -57,6 +62,14 @@ impl Error {
     pub(crate) fn new(kind: ErrorKind, reason: impl Into<String>) -> Self {
         let reason = reason.into();
         Self { kind, reason, rejection: Vec::new(), silent: Vec::new(), detail: None }
+    }
+
+    pub(crate) fn not_accepted(reason: impl Into<String>) -> Self {
+        Self::new(ErrorKind::NotAccepted, reason)
+    }
+
+    pub(crate) fn unknown(reason: impl Into<String>) -> Self {
+        Self::new(ErrorKind::OutcomeUnknown, reason)
     }
 
     pub(crate) fn misuse(reason: impl Into<String>) -> Self {

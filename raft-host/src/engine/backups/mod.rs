@@ -11,7 +11,7 @@ use raftcore_log::Folder;
 use super::formats::backup::{Defect, Header, Reader};
 use super::formats::records::{GroupRecords, HOST_GROUP};
 use super::state::{State, prefix};
-use crate::types::error::{Error, ErrorKind};
+use crate::types::error::Error;
 
 /// A restore from a backup or a lost-quorum recovery raises the term by at least this much.
 const TERM_STEP: u64 = 1 << 20;
@@ -95,7 +95,7 @@ fn read_state(snapshot: &mut dyn Read) -> io::Result<State> {
 fn unreadable(error: io::Error) -> Error {
     match Defect::of(&error) {
         Some(defect) => Error::misuse(defect.to_string()),
-        None => Error::new(ErrorKind::NotAccepted, format!("the backup cannot be read: {error}")),
+        None => Error::not_accepted(format!("the backup cannot be read: {error}")),
     }
 }
 

@@ -10,7 +10,7 @@ use super::read_state;
 use crate::engine::failure::Failure;
 use crate::engine::formats::backup::{self, CopyError, Header};
 use crate::engine::ids::GroupId;
-use crate::types::error::{Error, ErrorKind};
+use crate::types::error::Error;
 use crate::types::lock;
 
 /// A snapshot that is open for reading. It stays readable even if a newer snapshot replaces it or
@@ -41,7 +41,7 @@ impl Source {
                 "this host has no snapshot of group {group}: take the backup on a running member \
                  that has the group's state"
             );
-            Error::new(ErrorKind::NotAccepted, reason)
+            Error::not_accepted(reason)
         })
     }
 
@@ -82,12 +82,12 @@ fn unreadable(cause: impl std::fmt::Display) -> Error {
         "the snapshot cannot be read: {cause}. A running host replaces the snapshot, so retry the \
          backup. Otherwise take the backup on another member"
     );
-    Error::new(ErrorKind::NotAccepted, reason)
+    Error::not_accepted(reason)
 }
 
 fn unwritable(error: &io::Error) -> Error {
     let reason = format!("the backup cannot be written: {error}. Discard what was written");
-    Error::new(ErrorKind::NotAccepted, reason)
+    Error::not_accepted(reason)
 }
 
 /// A shared cell through which the engine hands over the snapshot that it has opened for a backup.

@@ -55,7 +55,7 @@ impl Calls {
             return;
         }
         let is_cancelled = |caller: Caller| caller.is_some_and(|call| cancelled.contains(&call));
-        let answer = Err(Error::new(ErrorKind::NotAccepted, "the call was cancelled"));
+        let answer = Err(Error::not_accepted("the call was cancelled"));
         self.reads.remove(&mut |caller| {
             is_cancelled(caller).then(|| out.answer(caller, answer.clone())).is_some()
         });

@@ -390,7 +390,7 @@ impl Proposals {
         }
         let Some(flight) = self.remove_flight(first) else { return };
         let Some(reason) = reason else { return self.put_back(flight.calls) };
-        let error = Error::new(ErrorKind::NotAccepted, reason);
+        let error = Error::not_accepted(reason);
         flight.calls.iter().for_each(|proposal| proposal.answer(Err(error.clone()), out));
     }
 
@@ -446,7 +446,7 @@ impl Proposals {
     pub(crate) fn on_snapshot(&mut self, term: u64, out: &mut Outbox) {
         let overtaken = self.take_in_flight(|flight| flight.term <= term);
         let reason = "this member restored a snapshot that may contain the command";
-        let error = Error::new(ErrorKind::OutcomeUnknown, reason);
+        let error = Error::unknown(reason);
         for flight in overtaken.into_iter().rev() {
             let (mut again, unknown): (Vec<_>, Vec<_>) =
                 flight.calls.into_iter().partition(|proposal| can_be_repeated(proposal.kind));
@@ -500,7 +500,7 @@ impl Proposals {
                 && self.window.is_too_late(ahead, proposal.deadline.saturating_sub(now));
             if is_refused {
                 self.queued_bytes -= proposal.bytes();
-                proposal.answer(Err(Error::new(ErrorKind::NotAccepted, REASON)), out);
+                proposal.answer(Err(Error::not_accepted(REASON)), out);
             }
             ahead += usize::from(!is_refused);
             !is_refused
@@ -529,7 +529,7 @@ impl Proposals {
             let is_refused = proposal.kind.needs_version_two();
             if is_refused {
                 self.queued_bytes -= proposal.bytes();
-                proposal.answer(Err(Error::new(ErrorKind::NotAccepted, NEEDS_VERSION_TWO)), out);
+                proposal.answer(Err(Error::not_accepted(NEEDS_VERSION_TWO)), out);
             }
             !is_refused
         });
@@ -642,7 +642,7 @@ mod tests {
         type End = fn(&mut Proposals, &mut Outbox);
         let ends: [End; 4] = [
             |all, out| all.expire(Duration::MAX, out, |kind| Error::new(kind, "")),
-            |all, out| all.refuse_queue(&Error::new(ErrorKind::NotAccepted, ""), out),
+            |all, out| all.refuse_queue(&Error::not_accepted(""), out),
             |all, out| all.fail(&Error::stopped(""), out),
             |all, out| {
                 all.next_to_forward(6, Duration::ZERO);
@@ -682,7 +682,7 @@ mod tests {
         proposals.on_appended(batch, 5, Duration::ZERO);
         let mut out = Outbox::default();
         proposals.expire(Duration::from_secs(1), &mut out, |kind| Error::new(kind, ""));
-        assert_eq!(out.answers(), [(1, Err(Error::new(ErrorKind::OutcomeUnknown, "")))]);
+        assert_eq!(out.answers(), [(1, Err(Error::unknown("")))]);
         proposals.on_term_applied(6);
         assert_eq!(proposals.queue.len(), 1);
     }

@@ -16,7 +16,7 @@ use crate::engine::formats::command::Origin;
 use crate::engine::ids::Caller;
 use crate::engine::machine::read::{Query, ReadBatch, Reader};
 use crate::engine::outbox::Outbox;
-use crate::types::error::{Error, ErrorKind};
+use crate::types::error::{Error, ErrorKind, number_answer};
 
 /// The number of bytes that a read counts against the memory limit for pending commands and reads.
 /// Watches (calls that wait for a newer applied index) have a separate limit.
@@ -25,10 +25,6 @@ const fn bytes_of(query: &Query) -> usize {
         Reader::Query(query) => query.len() + CALL_BYTES,
         _ => CALL_BYTES,
     }
-}
-
-fn late(reason: impl Into<String>) -> Error {
-    Error::new(ErrorKind::NotAccepted, reason)
 }
 
 /// A batch of queries that share one read index.
@@ -193,7 +189,7 @@ impl Reads {
 
     fn make_due(&mut self, query: Query, commands: u64, out: &mut Outbox) {
         if let Reader::Index = query.reader {
-            out.answer(query.caller, Ok(commands.to_le_bytes().to_vec()));
+            out.answer(query.caller, number_answer(commands));
         } else {
             self.bytes += bytes_of(&query);
             self.due.push(query);
@@ -236,14 +232,18 @@ impl Reads {
         for (queries, is_due) in rounds.chain([(&mut self.queue, false), (&mut self.due, true)]) {
             for query in queries.extract_if(.., |query| query.deadline <= now) {
                 self.bytes -= bytes_of(&query);
-                let error = if is_due { late(BUSY) } else { explain(ErrorKind::NotAccepted) };
+                let error = if is_due {
+                    Error::not_accepted(BUSY)
+                } else {
+                    explain(ErrorKind::NotAccepted)
+                };
                 out.answer(query.caller, Err(error));
             }
         }
         self.rounds.retain(|round| !round.queries.is_empty());
         self.collect(out);
         for caller in self.batch.iter().flat_map(|batch| batch.take_late(now)) {
-            out.answer(caller, Err(late(BUSY)));
+            out.answer(caller, Err(Error::not_accepted(BUSY)));
         }
         let keys = self.local.iter().filter(|(_, query)| query.deadline <= now);
         for key in keys.map(|(key, _)| *key).collect::<Vec<_>>() {
@@ -255,7 +255,7 @@ impl Reads {
                     .to_owned(),
                 index => format!("this member has not applied command {index} before the timeout"),
             };
-            out.answer(query.caller, Err(late(reason)));
+            out.answer(query.caller, Err(Error::not_accepted(reason)));
         }
     }
 

@@ -10,7 +10,7 @@ use crate::engine::failure::Failure;
 use crate::engine::formats::records::GroupRecords;
 use crate::engine::ids::Caller;
 use crate::engine::jobs::Work;
-use crate::types::error::{Answer, Error, ErrorKind};
+use crate::types::error::{Answer, Error};
 
 /// How long a closing leader waits for a successor, in election timeouts.
 const HAND_OVER_ELECTION_TIMEOUTS: u32 = 2;
@@ -98,7 +98,7 @@ impl Group {
         };
         let Some(closing) = self.closing.take_if(is_done) else { return false };
         for (caller, _, answer) in closing.waiters {
-            let unknown = || Error::new(ErrorKind::OutcomeUnknown, "this host has stopped");
+            let unknown = || Error::unknown("this host has stopped");
             let answer =
                 answer.and_then(|it| if is_host_stopped { Err(unknown()) } else { Ok(it) });
             context.out.answer(caller, answer);
@@ -113,7 +113,7 @@ impl Group {
         for (caller, ..) in closing.waiters.extract_if(.., |(_, deadline, _)| *deadline <= now) {
             let reason = "the group is not closed yet: it is waiting for another member to take \
                           over leadership, for its state machine or for the disk";
-            context.out.answer(caller, Err(Error::new(ErrorKind::OutcomeUnknown, reason)));
+            context.out.answer(caller, Err(Error::unknown(reason)));
         }
     }
 }

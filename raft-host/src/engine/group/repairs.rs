@@ -13,7 +13,7 @@ use crate::engine::formats::repairs::Repairs;
 use crate::engine::formats::report::Report;
 use crate::engine::ids::{Caller, Endpoint, GroupTag};
 use crate::engine::rules::inquiries::{Inquiry, Next, Purpose, not_accepted};
-use crate::types::error::{Answer, Error, ErrorKind};
+use crate::types::error::{Answer, Error};
 
 /// The maximum number of pending inquiries per group. An inquiry is a call that queries all
 /// members, in order to upgrade the state machine, verify the members' states or skip a failing
@@ -37,7 +37,7 @@ impl Group {
                 "{MAX_INQUIRIES} upgrade, verify or skip calls are already pending in this group: \
                  retry later"
             );
-            return Err(Error::new(ErrorKind::NotAccepted, reason));
+            return Err(Error::not_accepted(reason));
         }
         self.inquiries.push(Inquiry::new(purpose, call, context.random(), context.now()));
         Ok(())
@@ -52,8 +52,7 @@ impl Group {
 
     /// Returns the bytes of the command on which the state machine failed, stopping this member.
     pub(crate) fn failed_command(&mut self) -> Answer {
-        let none =
-            || Error::new(ErrorKind::NotAccepted, "this member has not stopped at a command");
+        let none = || Error::not_accepted("this member has not stopped at a command");
         let stopped = self.stopped().filter(|it| it.failed_command.is_some()).ok_or_else(none)?;
         Repairs::read(&stopped.storage)?.failed.ok_or_else(none)?.read_command(&stopped.storage)
     }

@@ -17,7 +17,7 @@ use crate::engine::machine::read::{Query, Reader};
 use crate::engine::rules::inquiries::Purpose;
 use crate::engine::rules::replies::Confirmation;
 use crate::engine::rules::waits::{Until, Wait};
-use crate::types::error::{Error, ErrorKind};
+use crate::types::error::{Error, number_answer};
 use crate::types::state_machine::StateMachine;
 
 /// The maximum number of pending watches (waits for a newer applied index) in a group. The same
@@ -209,7 +209,7 @@ impl Engine {
                 "{MAX_WAITS} watches or other waiting calls are already pending in this group: \
                  let several clients share one call"
             );
-            return Err(Error::new(ErrorKind::NotAccepted, reason));
+            return Err(Error::not_accepted(reason));
         }
         Ok(calls)
     }
@@ -219,7 +219,7 @@ impl Engine {
         let limit = self.context.settings.options.max_waiting_bytes;
         let calls = self.groups.touch(id).ok_or_else(|| not_open(id))?.calls()?;
         if calls.is_full(&mut self.context.out, |calls| calls.bytes() > limit) {
-            return Err(Error::new(ErrorKind::NotAccepted, "too many calls wait on this host"));
+            return Err(Error::not_accepted("too many calls wait on this host"));
         }
         Ok(calls)
     }
@@ -262,12 +262,11 @@ impl Engine {
                 Ok(())
             }),
             Until::Leads(host) => {
-                result = Err(Error::new(
-                    ErrorKind::NotAccepted,
-                    format!("host {host} is not a member yet: the group has not started here"),
-                ));
+                result = Err(Error::not_accepted(format!(
+                    "host {host} is not a member yet: the group has not started here"
+                )));
             }
-            Until::LeadershipChanges(1..) => self.context.out.answer(caller, Ok(vec![0; 8])),
+            Until::LeadershipChanges(1..) => self.context.out.answer(caller, number_answer(0)),
             _ => calls.waits.push(wait),
         }
         result

@@ -15,7 +15,7 @@ use crate::engine::formats::entry::Contents;
 use crate::engine::state::State;
 use crate::engine::state::requests::{self, Requests, Seen};
 use crate::engine::state::sessions::{Known, Outcome, Sessions};
-use crate::types::error::{Answer, Error, ErrorKind};
+use crate::types::error::{Answer, Error, number_answer};
 use crate::types::state_machine::{ApplyError, At, StateMachine};
 
 /// The committed entries that one job applies to the state machine, and the results of their
@@ -207,7 +207,7 @@ impl Application {
             Command::Upgrade(version) => {
                 whole.raise_machine_version(version)?;
                 self.machine_version = self.machine_version.max(version);
-                Ok(u64::from(self.machine_version).to_le_bytes().to_vec())
+                number_answer(u64::from(self.machine_version))
             }
             Command::Verify(nonce) => {
                 if index > self.last_old {
@@ -215,7 +215,7 @@ impl Application {
                 }
                 Ok(Vec::new())
             }
-            Command::OpenSession => Ok(self.sessions.open(index.0).to_le_bytes().to_vec()),
+            Command::OpenSession => number_answer(self.sessions.open(index.0)),
             Command::InSession(header, command) => {
                 self.apply_in_session(header, command, index, machine)?
             }
@@ -254,7 +254,7 @@ impl Application {
             Known::Forgotten => {
                 let reason =
                     "the session no longer has the result of this command: stop repeating it";
-                return Ok(Err(Error::new(ErrorKind::OutcomeUnknown, reason)));
+                return Ok(Err(Error::unknown(reason)));
             }
             Known::Expired => {
                 return Ok(Err(Error::misuse(
@@ -285,7 +285,7 @@ impl Application {
             Seen::NoRoom => {
                 let reason = "the table of request ids is full: repeat the call when some ids have \
                               expired, or change `max_request_bytes` or `request_window`";
-                return Ok(Err(Error::new(ErrorKind::NotAccepted, reason)));
+                return Ok(Err(Error::not_accepted(reason)));
             }
             Seen::New => {
                 let outcome = self.apply_one(|at| machine.apply(command, at))?;

@@ -11,7 +11,7 @@ use crate::engine::formats::command::NEEDS_VERSION_TWO;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::formats::report::{Digest, History, Report};
 use crate::engine::ids::{Caller, Route};
-use crate::types::error::{Answer, Error, ErrorKind};
+use crate::types::error::{Answer, Error, ErrorKind, number_answer};
 use crate::types::verification::Verification;
 
 /// A host that is not connected counts as unreachable after this many election timeouts.
@@ -62,7 +62,7 @@ pub(crate) enum Next {
 }
 
 pub(crate) fn not_accepted(reason: impl Into<String>) -> Next {
-    Next::Answer(Err(Error::new(ErrorKind::NotAccepted, reason)))
+    Next::Answer(Err(Error::not_accepted(reason)))
 }
 
 impl Inquiry {
@@ -115,7 +115,7 @@ impl Inquiry {
             return self.wait_for(&[], "no leader, or this member has not caught up", context);
         }
         if facts.machine_version >= version {
-            return Next::Answer(Ok(u64::from(facts.machine_version).to_le_bytes().to_vec()));
+            return Next::Answer(number_answer(u64::from(facts.machine_version)));
         }
         if facts.has_old_release {
             return not_accepted(NEEDS_VERSION_TWO);

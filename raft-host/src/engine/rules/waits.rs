@@ -15,7 +15,7 @@ use crate::engine::peers::Peers;
 use crate::engine::peers::directory::Directory;
 use crate::engine::snapshots::schedule::Schedule;
 use crate::engine::state::members::Members;
-use crate::types::error::{Answer, Error, ErrorKind};
+use crate::types::error::{Answer, Error, ErrorKind, number_answer};
 use crate::types::status::Health;
 
 /// The waiting calls of a group, oldest first.
@@ -119,19 +119,18 @@ impl Wait {
         let Facts { group, snapshots, leader, watched_term, .. } = facts;
         let state = &group.applied.state;
         let done = |is_done: bool| is_done.then(|| Ok(Vec::new()));
-        let number = |number: u64| Ok(number.to_le_bytes().to_vec());
         match self.until {
             Until::Restored => None,
             Until::AnotherLeads => done(leader.is_some() && !facts.is_leader),
             Until::Leads(host) => done(*leader == Some(host)),
             Until::LeadershipChanges(known) => {
-                (known != *watched_term).then(|| number(*watched_term))
+                (known != *watched_term).then(|| number_answer(*watched_term))
             }
             Until::OthersHave(wanted) => done(group.is_majority(|it| {
                 !it.is_own && facts.confirmations.confirms(it.route, wanted, facts.directory)
             })),
             Until::Saved(index) => (snapshots.has_intact(index) && facts.is_synced)
-                .then(|| number(snapshots.last_command.unwrap_or(state.commands))),
+                .then(|| number_answer(snapshots.last_command.unwrap_or(state.commands))),
             Until::Votes(host) => {
                 let view = group.staying(host).filter(|it| !it.member.may_be_replaced)?;
                 if view.health != Health::Lost {
@@ -144,11 +143,11 @@ impl Wait {
                     let reason = format!(
                         "host {host} is running, but no longer has the group's data: {cure}"
                     );
-                    Err(Error::new(ErrorKind::OutcomeUnknown, reason))
+                    Err(Error::unknown(reason))
                 })
             }
             Until::Removed(id) => match state.members.get(id) {
-                None => Some(number(id.0)),
+                None => Some(number_answer(id.0)),
                 Some(member) if member.leaving.is_some() => None,
                 // The member still exists and is not leaving, so the leader has refused to remove
                 // it. The leader's reason is in a log entry. This host cannot report that reason,

@@ -9,8 +9,7 @@ use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
 use crate::engine::formats::command::MemberRequest;
 use crate::engine::formats::decision::Decision;
-use crate::engine::ids::MemberId;
-use crate::types::error::{Answer, Error};
+use crate::types::error::{Answer, Error, number_answer};
 
 /// The state that results from the applied entries.
 #[derive(Default)]
@@ -59,8 +58,7 @@ impl Applied {
                 return Ok(Vec::new());
             }
         };
-        let MemberId(number) = member.map_err(|reason| Error::rejected(reason.into_bytes()))?;
-        Ok(number.to_le_bytes().to_vec())
+        number_answer(member.map_err(|reason| Error::rejected(reason.into_bytes()))?.0)
     }
 
     /// If the group uses format version 1, drops removed members from the member table at once.

@@ -24,7 +24,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use super::Link;
 use super::closing::ThreadKind;
 use crate::types::control::{Reply, SECRET_BYTES};
-use crate::types::error::{Error, ErrorKind};
+use crate::types::error::Error;
 use contact::Published;
 pub(super) use problems::Problems;
 pub(crate) use status::status;
@@ -170,6 +170,6 @@ impl Server {
         }
         let reason =
             "too many tools are connected to the host: retry when another command has finished";
-        let _ = Reply::Failed(Error::new(ErrorKind::NotAccepted, reason)).write(&mut &**socket);
+        let _ = Reply::Failed(Error::not_accepted(reason)).write(&mut &**socket);
     }
 }

@@ -20,7 +20,7 @@ use crate::engine::ids::MemberId;
 use crate::engine::machine::apply::Application;
 use crate::engine::rules::waits::{Until, Wait};
 use crate::types::codec::Take;
-use crate::types::error::{Answer, Error, ErrorKind};
+use crate::types::error::{Answer, Error};
 
 /// The command results from one applied batch ([`Application`]) that callers have not received yet.
 struct Results {
@@ -54,8 +54,7 @@ impl Running {
         let Application { batches, results, has_member_requests, mut failure, .. } = application;
         let commands = results.len();
         let in_flight = self.calls.proposals.in_flight();
-        let unknown =
-            |(_, it): &(_, Failure)| Error::new(ErrorKind::OutcomeUnknown, it.to_string());
+        let unknown = |(_, it): &(_, Failure)| Error::unknown(it.to_string());
         let unknown = failure.as_ref().map(unknown);
         let mut results = Results { rest: results.into_iter(), has_member_requests, unknown };
         let mut unfinished = Vec::new();

@@ -22,7 +22,7 @@ impl Running {
     /// Fails at once if the group's current members rule out the awaited condition, `wait.until`.
     pub(crate) fn wait(&mut self, wait: Wait, context: &mut Context) -> Result<(), Error> {
         if let Some(reason) = wait.until.refusal(&self.view(&self.applied, context)) {
-            return Err(Error::new(ErrorKind::NotAccepted, reason));
+            return Err(Error::not_accepted(reason));
         }
         match wait.until {
             Until::Saved(index) if index > self.snapshots.last() => self.snapshots.request(),

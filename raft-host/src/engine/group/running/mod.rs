@@ -69,6 +69,7 @@ use crate::engine::rules::waits::Until;
 use crate::engine::snapshots::schedule::Schedule;
 use crate::engine::state::applied::Applied;
 use crate::engine::state::members::Member;
+use crate::types::error::number_answer;
 use backlog::Backlog;
 use deadline_timer::DeadlineTimer;
 use health::OwnHealth;
@@ -277,7 +278,7 @@ impl Running {
         if is_removed {
             let own = self.own;
             let host = context.host().0.to_le_bytes();
-            let answer = Ok(own.0.to_le_bytes().to_vec());
+            let answer = number_answer(own.0);
             let Self { calls, .. } = &mut self;
             calls.proposals.answer_in_flight(Kind::RemoveMember, &host, &answer, &mut context.out);
             calls.waits.answer(Until::Removed(own), &answer, &mut context.out);

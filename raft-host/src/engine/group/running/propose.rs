@@ -12,7 +12,7 @@ use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{Endpoint, GroupTag};
 use crate::engine::peers::{MAX_UNSENT_BEFORE_COMMANDS, MAX_UNSENT_BEFORE_ENTRIES};
 use crate::engine::state::members::Member;
-use crate::types::error::{Error, ErrorKind};
+use crate::types::error::Error;
 
 /// Notifies a host that the commands that it forwarded were not appended. If `reason` is `None`,
 /// that host forwards the commands again.
@@ -106,8 +106,9 @@ impl Running {
                 refuse(&forwarded, self.tag, refusal, context);
             }
             match refusal {
-                Some(reason) => proposals
-                    .refuse_queue(&Error::new(ErrorKind::NotAccepted, reason), &mut context.out),
+                Some(reason) => {
+                    proposals.refuse_queue(&Error::not_accepted(reason), &mut context.out)
+                }
                 None => self.timers.propose_after = context.now() + context.tick(),
             }
             return;

@@ -18,7 +18,7 @@ use crate::engine::snapshots::budget::Candidate;
 use crate::engine::snapshots::header::{self, Mark, Owner};
 use crate::engine::snapshots::outgoing::{Order, Stream};
 use crate::engine::state::applied::{Applied, configuration_of};
-use crate::types::error::{Error, ErrorKind};
+use crate::types::error::Error;
 use crate::types::event::Event;
 use crate::types::state_machine::Frozen;
 
@@ -193,7 +193,7 @@ impl Running {
                 context.disk.space.has_snapshot_failed |= failure.is_disk_full();
                 self.snapshots.on_failed(context.now() + retry_pause(context));
                 let reason = format!("no snapshot was made: {failure}");
-                let error = Error::new(ErrorKind::NotAccepted, &*reason);
+                let error = Error::not_accepted(&*reason);
                 self.calls.waits.finish(&mut context.out, |wait| {
                     matches!(wait.until, Until::Saved(_)).then(|| Err(error.clone()))
                 });
