@@ -247,7 +247,7 @@ MISTAKES = [
      "cancelling::cancelled_reads_and_waits", "commands/mod.rs", "self.cancelled.insert(call);",
      "let _ = call;"),
     ("cancelling a call aborts a leadership transfer", "cancelling::cancelled_reads_and_waits",
-     "commands/mod.rs", "wait.until.only_waits() &&", "(wait.until.only_waits() || true) &&"),
+     "commands/mod.rs", "|_| wait.until.only_waits()", "|_| wait.until.only_waits() || true"),
     ("a notice of the host's removal makes opening the group fail",
      "groups::opening_a_group_succeeds_if_the_member", "group/mod.rs",
      "Some(opener) if is_removed =>", "Some(opener) if false =>"),

@@ -35,7 +35,7 @@ pub(crate) struct Calls {
 }
 
 impl Calls {
-    pub(crate) const fn new(origin: Origin) -> Self {
+    pub(crate) fn new(origin: Origin) -> Self {
         Self {
             proposals: Proposals::new(origin),
             reads: Reads::new(origin),
@@ -54,14 +54,12 @@ impl Calls {
         if cancelled.is_empty() {
             return;
         }
-        let is_cancelled = |caller: Caller| caller.is_some_and(|call| cancelled.contains(&call));
-        let answer = Err(Error::not_accepted("the call was cancelled"));
-        self.reads.remove(&mut |caller| {
-            is_cancelled(caller).then(|| out.answer(caller, answer.clone())).is_some()
-        });
-        self.waits.finish(out, |wait| {
-            (wait.until.only_waits() && is_cancelled(wait.caller)).then(|| answer.clone())
-        });
+        let error = |caller: Caller| {
+            cancelled.contains(&caller?).then(|| Error::not_accepted("the call was cancelled"))
+        };
+        self.reads.cancel(out, error);
+        self.waits
+            .finish(out, |wait| error(wait.caller).filter(|_| wait.until.only_waits()).map(Err));
     }
 
     /// Returns whether there is no room for another call. The closure tests the limit. Cancelled

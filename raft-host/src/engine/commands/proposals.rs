@@ -95,7 +95,7 @@ pub(crate) struct Forwarded {
 }
 
 /// The pending commands of one group on this host.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Proposals {
     origin: Origin,
     next: u64,
@@ -139,25 +139,8 @@ pub(crate) struct Batch {
 }
 
 impl Proposals {
-    pub(crate) const fn new(origin: Origin) -> Self {
-        Self {
-            origin,
-            next: 1,
-            pushed: 0,
-            queue: VecDeque::new(),
-            queued_bytes: 0,
-            in_flight: VecDeque::new(),
-            in_flight_bytes: 0,
-            in_flight_commands: 0,
-            window: Window::new(),
-            is_applying: false,
-            forward_again_from: None,
-            forwarded: Vec::new(),
-            seen: BTreeMap::new(),
-            seen_term: 0,
-            refused: VecDeque::new(),
-            has_version_two: false,
-        }
+    pub(crate) fn new(origin: Origin) -> Self {
+        Self { origin, next: 1, window: Window::new(), ..Self::default() }
     }
 
     pub(crate) fn push(&mut self, proposal: Proposal) {
@@ -463,14 +446,7 @@ impl Proposals {
         out: &mut Outbox,
         explain: impl Fn(ErrorKind) -> Error,
     ) {
-        self.queue.retain(|proposal| {
-            let is_late = proposal.deadline <= now;
-            if is_late {
-                self.queued_bytes -= proposal.bytes();
-                proposal.answer(Err(explain(ErrorKind::NotAccepted)), out);
-            }
-            !is_late
-        });
+        self.refuse_queued(out, |it| (it.deadline <= now).then(|| explain(ErrorKind::NotAccepted)));
         for proposal in self.in_flight.iter_mut().flat_map(|flight| &mut flight.calls) {
             if proposal.caller.is_some() && proposal.deadline <= now {
                 out.answer(proposal.caller.take(), Err(explain(ErrorKind::OutcomeUnknown)));
@@ -518,21 +494,24 @@ impl Proposals {
 
     /// Fails all queued commands, because no command can be accepted at the moment.
     pub(crate) fn refuse_queue(&mut self, error: &Error, out: &mut Outbox) {
-        self.queue.drain(..).for_each(|proposal| proposal.answer(Err(error.clone()), out));
-        self.queued_bytes = 0;
+        self.refuse_queued(out, |_| Some(error.clone()));
+    }
+
+    /// Fails each queued command for which `refusal` returns an error.
+    fn refuse_queued(&mut self, out: &mut Outbox, refusal: impl Fn(&Proposal) -> Option<Error>) {
+        self.queue.retain(|proposal| {
+            let Some(error) = refusal(proposal) else { return true };
+            self.queued_bytes -= proposal.bytes();
+            proposal.answer(Err(error), out);
+            false
+        });
     }
 
     /// Fails the queued commands that can be encoded only in version 2 of the host's formats, so
     /// that they do not block the queue.
     pub(crate) fn refuse_version_two(&mut self, out: &mut Outbox) {
-        self.queue.retain(|proposal| {
-            let is_refused = proposal.kind.needs_version_two();
-            if is_refused {
-                self.queued_bytes -= proposal.bytes();
-                proposal.answer(Err(Error::not_accepted(NEEDS_VERSION_TWO)), out);
-            }
-            !is_refused
-        });
+        let error = || Error::not_accepted(NEEDS_VERSION_TWO);
+        self.refuse_queued(out, |it| it.kind.needs_version_two().then(error));
     }
 
     /// Fails all commands, because this host cannot continue or is closed.

@@ -39,7 +39,7 @@ struct Round {
 }
 
 /// The reads of one group on this host.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Reads {
     /// Sent with each read index request, so that responses to requests from before this host
     /// restarted are ignored.
@@ -61,20 +61,8 @@ pub(crate) struct Reads {
 }
 
 impl Reads {
-    pub(crate) const fn new(origin: Origin) -> Self {
-        Self {
-            origin,
-            next_request: 1,
-            last_asked: Duration::ZERO,
-            queue: Vec::new(),
-            rounds: VecDeque::new(),
-            local: BTreeMap::new(),
-            next_local: 0,
-            watches: 0,
-            due: Vec::new(),
-            batch: None,
-            bytes: 0,
-        }
+    pub(crate) fn new(origin: Origin) -> Self {
+        Self { origin, next_request: 1, ..Self::default() }
     }
 
     /// Adds a linearizable read.
@@ -228,52 +216,60 @@ impl Reads {
         explain: impl Fn(ErrorKind) -> Error,
     ) {
         const BUSY: &str = "the state machine is busy, with this read or an earlier call";
-        let rounds = self.rounds.iter_mut().map(|round| (&mut round.queries, false));
-        for (queries, is_due) in rounds.chain([(&mut self.queue, false), (&mut self.due, true)]) {
-            for query in queries.extract_if(.., |query| query.deadline <= now) {
-                self.bytes -= bytes_of(&query);
-                let error = if is_due {
-                    Error::not_accepted(BUSY)
-                } else {
-                    explain(ErrorKind::NotAccepted)
-                };
-                out.answer(query.caller, Err(error));
-            }
-        }
-        self.rounds.retain(|round| !round.queries.is_empty());
+        let is_late = |query: &Query| query.deadline <= now;
+        self.fail_queued(out, |query, is_due| {
+            let error =
+                || if is_due { Error::not_accepted(BUSY) } else { explain(ErrorKind::NotAccepted) };
+            is_late(query).then(error)
+        });
         self.collect(out);
         for caller in self.batch.iter().flat_map(|batch| batch.take_late(now)) {
             out.answer(caller, Err(Error::not_accepted(BUSY)));
         }
-        let keys = self.local.iter().filter(|(_, query)| query.deadline <= now);
-        for key in keys.map(|(key, _)| *key).collect::<Vec<_>>() {
-            let Some(query) = self.local.remove(&key) else { continue };
-            self.on_local_taken(&query);
-            let reason = match key.0 {
-                0 => "this host has not received the group's state yet: check that the host is a \
-                     member"
-                    .to_owned(),
-                index => format!("this member has not applied command {index} before the timeout"),
-            };
-            out.answer(query.caller, Err(Error::not_accepted(reason)));
-        }
+        self.fail_local(out, |query, min_index| {
+            is_late(query).then(|| match min_index {
+                0 => Error::not_accepted(
+                    "this host has not received the group's state yet: check that the host is a \
+                     member",
+                ),
+                index => Error::not_accepted(format!(
+                    "this member has not applied command {index} before the timeout"
+                )),
+            })
+        });
     }
 
-    /// Removes each read for which `ends(caller)` returns true. Reads that the state machine is
-    /// already executing are not removed.
-    pub(super) fn remove(&mut self, ends: &mut dyn FnMut(Caller) -> bool) {
-        let rounds = self.rounds.iter_mut().map(|round| &mut round.queries);
-        for queries in rounds.chain([&mut self.queue, &mut self.due]) {
-            for query in queries.extract_if(.., |query| ends(query.caller)) {
-                self.bytes -= bytes_of(&query);
-            }
+    /// Fails each read for which `error` returns one. Reads that the state machine is already
+    /// executing are not affected.
+    pub(super) fn cancel(&mut self, out: &mut Outbox, error: impl Fn(Caller) -> Option<Error>) {
+        self.fail_queued(out, |query, _| error(query.caller));
+        self.fail_local(out, |query, _| error(query.caller));
+    }
+
+    /// Fails each linearizable or due read for which `error(query, is_due)` returns one.
+    fn fail_queued(&mut self, out: &mut Outbox, error: impl Fn(&Query, bool) -> Option<Error>) {
+        let rounds = self.rounds.iter_mut().map(|round| (&mut round.queries, false));
+        for (queries, is_due) in rounds.chain([(&mut self.queue, false), (&mut self.due, true)]) {
+            queries.retain(|query| {
+                let Some(error) = error(query, is_due) else { return true };
+                self.bytes -= bytes_of(query);
+                out.answer(query.caller, Err(error));
+                false
+            });
         }
         self.rounds.retain(|round| !round.queries.is_empty());
-        let keys = self.local.iter().filter(|(_, query)| ends(query.caller));
-        for key in keys.map(|(key, _)| *key).collect::<Vec<_>>() {
-            let Some(query) = self.local.remove(&key) else { continue };
-            self.on_local_taken(&query);
-        }
+    }
+
+    /// Fails each local read for which `error(query, min_index)` returns one.
+    fn fail_local(&mut self, out: &mut Outbox, error: impl Fn(&Query, u64) -> Option<Error>) {
+        let mut local = std::mem::take(&mut self.local);
+        local.retain(|(min_index, _), query| {
+            let Some(error) = error(query, *min_index) else { return true };
+            self.on_local_taken(query);
+            out.answer(query.caller, Err(error));
+            false
+        });
+        self.local = local;
     }
 
     /// Frees the buffers that no read needs.

@@ -27,7 +27,7 @@ const RECENT_BATCHES: u64 = 4;
 /// restarts would make the list long.
 const MAX_OTHERS: usize = 16;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Window {
     size: usize,
     /// The peak number of in-flight commands since the last tick.
@@ -57,19 +57,8 @@ pub(crate) struct Sample {
 }
 
 impl Window {
-    pub(super) const fn new() -> Self {
-        let zero = Duration::ZERO;
-        Self {
-            size: FIRST_SIZE,
-            peak: 0,
-            busy: zero,
-            paces: [zero; 2],
-            commands: (0, 0),
-            compared: (0, zero),
-            overhead: zero,
-            batches: 0,
-            others: Vec::new(),
-        }
+    pub(super) fn new() -> Self {
+        Self { size: FIRST_SIZE, ..Self::default() }
     }
 
     pub(super) const fn size(&self) -> usize {

@@ -285,7 +285,7 @@ pub fn session_command(session: u64, number: u64, acknowledged: u64, command: &[
 /// Identifies the host that proposed a command to a group. The id is random, and changes when the
 /// host restarts or reopens the group. Call numbers then restart at 1, so only the pair of origin
 /// and call number identifies a call.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(crate) struct Origin(pub(crate) u64);
 
 /// Encodes a part: a batch of commands from one host.

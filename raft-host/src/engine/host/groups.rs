@@ -8,6 +8,7 @@ use crate::engine::context::Context;
 use crate::engine::group::Group;
 use crate::engine::id_map::IdMap;
 use crate::engine::ids::GroupId;
+use crate::types::error::Error;
 
 /// The maximum number of groups that are ticked, or opened, in one turn (iteration) of the event
 /// loop. The limit lets the application's calls be served in between.
@@ -78,6 +79,12 @@ impl Groups {
         }
         slot.is_touched = true;
         Some(&mut slot.group)
+    }
+
+    /// As [`touch`](Self::touch), for a call of the application.
+    #[inline(always)]
+    pub(super) fn for_call(&mut self, id: GroupId) -> Result<&mut Group, Error> {
+        self.touch(id).ok_or_else(|| Error::misuse(format!("group {id} is not open")))
     }
 
     /// Schedules all groups for the next tick, after a change that affects the whole host.

@@ -136,7 +136,7 @@ impl Engine {
             OperationKind::Verify => self.inquire(call, Purpose::Verify),
             OperationKind::SkipCommand(command) => self.inquire(call, Purpose::Skip(command)),
             OperationKind::FailedCommand => {
-                let group = self.groups.touch(call.group).ok_or_else(|| not_open(call.group))?;
+                let group = self.groups.for_call(call.group)?;
                 self.context.out.answer(call.caller, group.failed_command());
                 Ok(())
             }
@@ -187,11 +187,11 @@ impl Engine {
     }
 
     fn calls(&mut self, id: GroupId) -> Result<&mut Calls, Error> {
-        self.groups.touch(id).ok_or_else(|| not_open(id))?.calls()
+        self.groups.for_call(id)?.calls()
     }
 
     fn inquire(&mut self, call: Call, purpose: Purpose) -> Result<(), Error> {
-        let group = self.groups.touch(call.group).ok_or_else(|| not_open(call.group))?;
+        let group = self.groups.for_call(call.group)?;
         group.inquire(purpose, (call.caller, call.deadline), &mut self.context)
     }
 
@@ -203,7 +203,7 @@ impl Engine {
         id: GroupId,
         count: fn(&Calls) -> usize,
     ) -> Result<&mut Calls, Error> {
-        let calls = self.groups.touch(id).ok_or_else(|| not_open(id))?.calls()?;
+        let calls = self.groups.for_call(id)?.calls()?;
         if calls.is_full(&mut self.context.out, |calls| count(calls) >= MAX_WAITS) {
             let reason = format!(
                 "{MAX_WAITS} watches or other waiting calls are already pending in this group: \
@@ -217,7 +217,7 @@ impl Engine {
     #[inline(always)]
     fn calls_with_room(&mut self, id: GroupId) -> Result<&mut Calls, Error> {
         let limit = self.context.settings.options.max_waiting_bytes;
-        let calls = self.groups.touch(id).ok_or_else(|| not_open(id))?.calls()?;
+        let calls = self.groups.for_call(id)?.calls()?;
         if calls.is_full(&mut self.context.out, |calls| calls.bytes() > limit) {
             return Err(Error::not_accepted("too many calls wait on this host"));
         }
@@ -296,10 +296,6 @@ impl Engine {
         }
         Ok(())
     }
-}
-
-fn not_open(id: GroupId) -> Error {
-    Error::misuse(format!("group {id} is not open"))
 }
 
 fn check_group_id(id: GroupId) -> Result<(), Error> {

@@ -65,7 +65,8 @@ impl Running {
             // were applied.
             self.backlog.clear(context);
         }
-        let commit = std::mem::replace(&mut self.backlog.commit, self.node.hard_state().commit);
+        let commit = self.backlog.commit;
+        self.backlog.commit = self.commit();
         let limit = self.snapshots.interval_bytes(&context.settings.options);
         let limit = limit.saturating_mul(if self.work.is_restoring { RESTORE_FACTOR } else { 1 });
         let limit = limit.min(context.disk.space.max_backlog_bytes());

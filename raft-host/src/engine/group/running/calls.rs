@@ -46,8 +46,7 @@ impl Running {
 
     /// The highest commit index that this member knows of, and its applied index.
     pub(crate) fn indexes(&self) -> (Index, Index) {
-        let commit =
-            self.node.hard_state().commit.max(self.health.leader_commit.unwrap_or_default());
+        let commit = self.commit().max(self.health.leader_commit.unwrap_or_default());
         (commit, self.applied.position.index)
     }
 

@@ -129,7 +129,7 @@ impl Running {
     fn tick_contacts(&mut self, context: &Context) {
         let Some(mut leadership) = self.leadership.take() else { return };
         leadership.clock += context.tick();
-        let commit = self.node.hard_state().commit;
+        let commit = self.commit();
         let members = &self.applied.state.members;
         leadership.contacts.retain(|(member, _)| members.get(*member).is_some());
         for member in members.iter().filter(|member| member.id != self.own) {
@@ -199,7 +199,7 @@ impl Running {
     /// Sends the leader's real commit index to a member. The commit index in a heartbeat is capped
     /// at the member's match index, so it does not show the member how far behind it is.
     pub(super) fn tell_commit(&self, heartbeat: &Heartbeat, route: Route, context: &mut Context) {
-        let index = self.node.hard_state().commit;
+        let index = self.commit();
         if heartbeat.commit < index && reports_health(route, context) {
             context.peers.send_to_group(route, self.tag, GroupFrame::Committed { index: index.0 });
         }

@@ -195,13 +195,13 @@ impl Running {
         self.work.persist_at != Some(Duration::ZERO)
     }
 
-    pub(in crate::engine::group) const fn is_halted(&self) -> bool {
+    pub(crate) const fn is_halted(&self) -> bool {
         self.work.is_halted
     }
 
     /// Stops calling the state machine. Returns whether the final call of its `persist` method is
     /// done.
-    pub(in crate::engine::group) fn halt(&mut self) -> bool {
+    pub(crate) fn halt(&mut self) -> bool {
         if !std::mem::replace(&mut self.work.is_halted, true) {
             self.request_persist();
         }

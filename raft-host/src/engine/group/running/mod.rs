@@ -213,6 +213,10 @@ impl Running {
         self.node.hard_state().term.0
     }
 
+    const fn commit(&self) -> Index {
+        self.node.hard_state().commit
+    }
+
     fn leader(&self) -> Option<Route> {
         self.route_to(self.node.soft_state().leader?.into())
     }
@@ -252,7 +256,7 @@ impl Running {
     /// receives no messages. See `Timers::muted_until` for the reason.
     fn is_muted(&mut self, context: &Context) -> bool {
         let Some(until) = self.timers.muted_until else { return false };
-        let knows_members = self.applied.position.index >= self.node.hard_state().commit;
+        let knows_members = self.applied.position.index >= self.commit();
         let were_all_tried =
             || self.others().all(|(route, _)| context.peers.directory.was_tried(route));
         if context.now() >= until

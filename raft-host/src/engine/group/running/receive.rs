@@ -17,7 +17,7 @@ const MAX_NEWER_ROUTES: usize = 16;
 
 impl Running {
     /// Handles a frame that is not a Raft message.
-    pub(in crate::engine::group) fn on_frame(
+    pub(crate) fn on_frame(
         &mut self,
         sender: Sender,
         tag: GroupTag,

@@ -47,7 +47,7 @@ impl Running {
     /// Two conditions must hold. The leader's `message` is addressed to the new member identity
     /// that this host has agreed to take. This host's current member has no work in flight. After a
     /// `None` result, a later message triggers the check again.
-    pub(in crate::engine::group) fn records_to_rejoin(
+    pub(crate) fn records_to_rejoin(
         &self,
         tag: GroupTag,
         message: &Message,

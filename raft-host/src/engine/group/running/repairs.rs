@@ -35,12 +35,12 @@ impl Running {
         History {
             member: self.own,
             commands: self.applied.state.commands,
-            is_idle: self.applied.position.index >= self.node.hard_state().commit,
+            is_idle: self.applied.position.index >= self.commit(),
             skipped: self.skips.commands().to_vec(),
         }
     }
 
-    pub(in crate::engine::group) fn report(&self, nonce: u64, machine_version: u32) -> Report {
+    pub(crate) fn report(&self, nonce: u64, machine_version: u32) -> Report {
         let applied =
             self.applied.position.index.0 - u64::from(self.digests.wanted.contains(&nonce));
         let digest = self.digests.get(nonce);

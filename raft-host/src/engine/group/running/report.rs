@@ -21,7 +21,7 @@ pub(super) struct Reported {
 }
 
 impl Running {
-    pub(in crate::engine::group) fn status(&self, context: &Context) -> Status {
+    pub(crate) fn status(&self, context: &Context) -> Status {
         self.status_in(Vec::new(), context)
     }
 
@@ -70,7 +70,7 @@ impl Running {
             member: self.own.0,
             leader: self.leader().map(|leader| leader.host.0),
             term: self.term(),
-            commit: self.node.hard_state().commit.0,
+            commit: self.commit().0,
             applied: self.applied.position.index.0,
             last: last.0,
             commands: self.applied.state.commands,

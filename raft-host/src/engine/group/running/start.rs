@@ -77,7 +77,7 @@ fn usable_mark(
 impl Running {
     /// Starts a member from the newer of two stored states: the state that a durable state machine
     /// has persisted, and the snapshot. On success, takes the state machine out of `machine`.
-    pub(in crate::engine::group) fn start(
+    pub(crate) fn start(
         storage: GroupStorage,
         member_identity: MemberIdentity,
         founders: Founders,
@@ -191,7 +191,7 @@ impl Running {
         Ok(())
     }
 
-    pub(in crate::engine::group) fn answer_founding_query(&self, asker: Endpoint) -> Answer {
+    pub(crate) fn answer_founding_query(&self, asker: Endpoint) -> Answer {
         let member_identity = MemberIdentity { member: self.own, identity: self.tag.identity };
         started_answer(
             self.tag.group,
@@ -204,7 +204,7 @@ impl Running {
 
     /// Remembers the addresses of this group's initial members, for use until the replicated member
     /// table has those addresses.
-    pub(in crate::engine::group) fn keep_first_members(
+    pub(crate) fn keep_first_members(
         &mut self,
         first_members: Vec<Listing>,
         context: &mut Context,
@@ -216,7 +216,7 @@ impl Running {
     /// Called when this host has become a member. If it is an initial member, schedules its first
     /// campaign. The group id decides which initial member campaigns first, so that leaders are
     /// spread across hosts.
-    pub(in crate::engine::group) fn on_founded(&mut self) {
+    pub(crate) fn on_founded(&mut self) {
         let founders = &self.routes.founders;
         let place = founders.hosts().position(|host| host.as_founder() == self.own);
         self.timers.first_election = place.map(|place| {
@@ -226,7 +226,7 @@ impl Running {
     }
 
     /// Notifies the other founders that this host has started the new group.
-    pub(in crate::engine::group) fn announce_first_start(&self, context: &mut Context) {
+    pub(crate) fn announce_first_start(&self, context: &mut Context) {
         for &(host, folder) in &self.routes.founders.0 {
             let Some(founder) = folder.map(|folder| Endpoint { host, folder }) else { continue };
             if founder != context.endpoint() {

@@ -19,7 +19,7 @@ impl Running {
             || self.snapshots.is_pending()
             || !self.timers.is_registered
             || self.health.needs_ticks()
-            || self.applied.position.index < self.node.hard_state().commit
+            || self.applied.position.index < self.commit()
     }
 
     pub(crate) fn alarm(&self, is_ticked: bool) -> Option<Duration> {
@@ -61,7 +61,7 @@ impl Running {
 
     fn call_first_election(&mut self, context: &Context) -> Result<(), Failure> {
         let Some(ticks) = self.timers.first_election else { return Ok(()) };
-        if self.applied.position.index >= self.node.hard_state().commit && !self.is_muted(context) {
+        if self.applied.position.index >= self.commit() && !self.is_muted(context) {
             self.timers.first_election = ticks.checked_sub(1);
             if ticks == 0 && self.node.soft_state().leader.is_none() && self.term() <= 1 {
                 self.node.campaign()?;
