@@ -173,7 +173,7 @@ MISTAKES = [
      "state/members.rs", "is_changing && settled > 0 && settled % 2 == 0", "is_changing && false"),
     ("a removed host is never notified of its removal", "admission::a_host_that_was_removed_while",
      "group/running/receive.rs",
-     "self.applied.state.members.was_removed(member)", "false"),
+     "self.members().was_removed(member)", "false"),
     ("a member that lost its disk is not replaced", "wipe", "state/members.rs",
      "member.may_be_replaced = member.folder.is_some();", ""),
     ("adding a member again with a new address fails to replace its old address",

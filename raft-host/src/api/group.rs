@@ -7,8 +7,8 @@ use std::time::Duration;
 use crate::api::session::Session;
 use crate::engine::{Ask, CommandKind, MAX_COMMAND_BYTES, MAX_REQUEST_ID_BYTES, OperationKind};
 use crate::runtime::Link;
-use crate::runtime::calls::{Callback, check_may_wait};
-use crate::runtime::pending::Pending;
+use crate::runtime::calls::Callback;
+use crate::runtime::pending::{Pending, blocking};
 use crate::types::error::{Answer, Error};
 use crate::types::status::Status;
 
@@ -62,8 +62,7 @@ impl Group {
     /// # Errors
     /// The [`ErrorKind`](crate::ErrorKind) tells whether the command may have been applied.
     pub fn propose(&self, command: impl Into<Vec<u8>>) -> Answer {
-        check_may_wait()?;
-        self.propose_async(command).wait()
+        blocking(|| self.propose_async(command))
     }
 
     /// As [`propose`](Self::propose), without waiting.
@@ -96,8 +95,7 @@ impl Group {
     /// another command. Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if the
     /// table of request ids is full.
     pub fn propose_once(&self, request_id: impl AsRef<[u8]>, command: impl AsRef<[u8]>) -> Answer {
-        check_may_wait()?;
-        self.propose_once_async(request_id, command).wait()
+        blocking(|| self.propose_once_async(request_id, command))
     }
 
     /// As [`propose_once`](Self::propose_once), without waiting.
@@ -177,8 +175,7 @@ impl Group {
     /// # Errors
     /// Fails with the same errors as [`propose`](Self::propose).
     pub fn session(&self) -> Result<Session, Error> {
-        check_may_wait()?;
-        self.session_async().wait()
+        blocking(|| self.session_async())
     }
 
     /// As [`session`](Self::session), without waiting.

@@ -3,8 +3,8 @@
 
 use crate::api::group::{Group, converting, number};
 use crate::engine::OperationKind;
-use crate::runtime::calls::{Callback, check_may_wait};
-use crate::runtime::pending::Pending;
+use crate::runtime::calls::Callback;
+use crate::runtime::pending::{Pending, blocking};
 use crate::types::error::{Answer, Error};
 use crate::types::verification::Verification;
 
@@ -19,8 +19,7 @@ impl Group {
     /// an older version, or does not respond. Other errors are as for [`propose`](Self::propose).
     /// The call can always be retried.
     pub fn upgrade(&self) -> Result<u32, Error> {
-        check_may_wait()?;
-        self.upgrade_async().wait()
+        blocking(|| self.upgrade_async())
     }
 
     /// As [`upgrade`](Self::upgrade), without waiting.
@@ -41,8 +40,7 @@ impl Group {
     /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if there is no leader, or
     /// if this member does not compute its digest before the timeout.
     pub fn verify(&self) -> Result<Verification, Error> {
-        check_may_wait()?;
-        self.verify_async().wait()
+        blocking(|| self.verify_async())
     }
 
     /// As [`verify`](Self::verify), without waiting.
@@ -64,8 +62,7 @@ impl Group {
     /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if no failed command has
     /// stopped this member.
     pub fn failed_command(&self) -> Answer {
-        check_may_wait()?;
-        self.failed_command_async().wait()
+        blocking(|| self.failed_command_async())
     }
 
     /// As [`failed_command`](Self::failed_command), without waiting.
@@ -92,8 +89,7 @@ impl Group {
     /// the command. Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if this
     /// member has not stopped at that command, or a connected member has not responded.
     pub fn skip_command(&self, index: u64) -> Result<(), Error> {
-        check_may_wait()?;
-        self.skip_command_async(index).wait()
+        blocking(|| self.skip_command_async(index))
     }
 
     /// As [`skip_command`](Self::skip_command), without waiting.

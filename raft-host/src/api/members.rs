@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use crate::api::group::{Group, converting, number};
 use crate::engine::{CommandKind, OperationKind, check_host_id};
-use crate::runtime::calls::{Callback, check_may_wait};
-use crate::runtime::pending::Pending;
+use crate::runtime::calls::Callback;
+use crate::runtime::pending::{Pending, blocking};
 use crate::types::address::{Address, parse_peer};
 use crate::types::error::{Answer, Error, ErrorKind};
 use crate::types::status::MemberStatus;
@@ -27,8 +27,7 @@ impl Group {
     /// [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) if the address is not `name:port`, or
     /// belongs to another member.
     pub fn add_member(&self, host: u64, address: &str) -> Result<u64, Error> {
-        check_may_wait()?;
-        self.add_member_async(host, address).wait()
+        blocking(|| self.add_member_async(host, address))
     }
 
     /// As [`add_member`](Self::add_member), without waiting.
@@ -48,8 +47,7 @@ impl Group {
     /// Fails with the same errors as [`add_member`](Self::add_member). The call is also rejected if
     /// the host was added as a voter.
     pub fn add_learner(&self, host: u64, address: &str) -> Result<u64, Error> {
-        check_may_wait()?;
-        self.add_learner_async(host, address).wait()
+        blocking(|| self.add_learner_async(host, address))
     }
 
     /// As [`add_learner`](Self::add_learner), without waiting.
@@ -159,8 +157,7 @@ impl Group {
     /// member to remove is ready (see `is_ready` in its status), a majority of the remaining voters
     /// must also be ready.
     pub fn remove_member(&self, host: u64) -> Result<(), Error> {
-        check_may_wait()?;
-        self.remove_member_async(host).wait()
+        blocking(|| self.remove_member_async(host))
     }
 
     /// As [`remove_member`](Self::remove_member), without waiting.
@@ -195,8 +192,7 @@ impl Group {
     /// # Errors
     /// [`ErrorKind::OutcomeUnknown`] if the host is not promoted in time. The call can be retried.
     pub fn wait_until_voter(&self, host: u64) -> Result<(), Error> {
-        check_may_wait()?;
-        self.wait_until_voter_async(host).wait()
+        blocking(|| self.wait_until_voter_async(host))
     }
 
     /// As [`wait_until_voter`](Self::wait_until_voter), without waiting.
@@ -223,8 +219,7 @@ impl Group {
     /// [`remove_member`](Self::remove_member). After an unknown outcome the call can be retried; it
     /// resumes where it stopped.
     pub fn replace_member(&self, old: u64, new: u64, address: &str) -> Result<(), Error> {
-        check_may_wait()?;
-        self.replace_member_async(old, new, address).wait()
+        blocking(|| self.replace_member_async(old, new, address))
     }
 
     /// As [`replace_member`](Self::replace_member), without waiting.

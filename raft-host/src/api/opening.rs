@@ -7,9 +7,9 @@ use std::time::Duration;
 use crate::api::group::{Group, converting};
 use crate::api::host::Host;
 use crate::engine::OperationKind;
-use crate::runtime::calls::{Callback, check_may_wait};
+use crate::runtime::calls::Callback;
 use crate::runtime::check_members;
-use crate::runtime::pending::Pending;
+use crate::runtime::pending::{Pending, blocking};
 use crate::types::error::{Answer, Error};
 use crate::types::lock;
 use crate::types::state_machine::StateMachine;
@@ -70,8 +70,7 @@ impl Host {
     /// be used, [`ErrorKind::Misuse`](crate::ErrorKind::Misuse) when the group is already open or
     /// its id is zero.
     pub fn group(&self, id: u64, machine: Box<dyn StateMachine>) -> Result<Group, Error> {
-        check_may_wait()?;
-        self.group_async(id, machine).wait()
+        blocking(|| self.group_async(id, machine))
     }
 
     /// As [`group`](Self::group), without waiting. If the future is dropped, the group is closed
@@ -92,8 +91,7 @@ impl Host {
     /// Returns the error of the first group that fails to open, as for [`group`](Self::group). The
     /// other groups are then closed again.
     pub fn groups(&self, groups: impl IntoIterator<Item = NewGroup>) -> Result<Vec<Group>, Error> {
-        check_may_wait()?;
-        self.groups_async(groups).wait()
+        blocking(|| self.groups_async(groups))
     }
 
     /// As [`groups`](Self::groups), without waiting. If the future is dropped, the groups are

@@ -2,8 +2,8 @@
 
 use crate::api::group::{Group, converting, number};
 use crate::engine::{Ask, OperationKind};
-use crate::runtime::calls::{Callback, check_may_wait};
-use crate::runtime::pending::Pending;
+use crate::runtime::calls::Callback;
+use crate::runtime::pending::{Pending, blocking};
 use crate::types::error::Error;
 
 impl Group {
@@ -13,8 +13,7 @@ impl Group {
     /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when that host is not a voter, or
     /// has not taken over in time.
     pub fn transfer_leadership(&self, host: u64) -> Result<(), Error> {
-        check_may_wait()?;
-        self.transfer_leadership_async(host).wait()
+        blocking(|| self.transfer_leadership_async(host))
     }
 
     /// As [`transfer_leadership`](Self::transfer_leadership), without waiting.
@@ -34,8 +33,7 @@ impl Group {
     /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if this member is the only
     /// voter, or if no other voter becomes leader before the timeout.
     pub fn hand_over(&self) -> Result<(), Error> {
-        check_may_wait()?;
-        self.hand_over_async().wait()
+        blocking(|| self.hand_over_async())
     }
 
     /// As [`hand_over`](Self::hand_over), without waiting.
@@ -61,8 +59,7 @@ impl Group {
     /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if the timeout expires.
     /// Repeat the call to keep watching.
     pub fn watch_leadership(&self, known_term: u64) -> Result<u64, Error> {
-        check_may_wait()?;
-        self.watch_leadership_async(known_term).wait()
+        blocking(|| self.watch_leadership_async(known_term))
     }
 
     /// As [`watch_leadership`](Self::watch_leadership), without waiting.
@@ -85,8 +82,7 @@ impl Group {
     /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if the timeout expires, or
     /// immediately if the other voters are too few to be a majority.
     pub fn wait_until_safe_to_stop(&self) -> Result<(), Error> {
-        check_may_wait()?;
-        self.wait_until_safe_to_stop_async().wait()
+        blocking(|| self.wait_until_safe_to_stop_async())
     }
 
     /// As [`wait_until_safe_to_stop`](Self::wait_until_safe_to_stop), without waiting.
@@ -108,8 +104,7 @@ impl Group {
     /// method or the disk fails; [`ErrorKind::OutcomeUnknown`](crate::ErrorKind::OutcomeUnknown) at
     /// the timeout.
     pub fn snapshot(&self) -> Result<u64, Error> {
-        check_may_wait()?;
-        self.snapshot_async().wait()
+        blocking(|| self.snapshot_async())
     }
 
     /// As [`snapshot`](Self::snapshot), without waiting.
@@ -132,8 +127,7 @@ impl Group {
     /// expires. The group then closes once its state machine's current call returns. `close` can be
     /// called again.
     pub fn close(&self) -> Result<(), Error> {
-        check_may_wait()?;
-        self.close_async().wait()
+        blocking(|| self.close_async())
     }
 
     /// As [`close`](Self::close), without waiting.
@@ -156,8 +150,7 @@ impl Group {
     /// # Errors
     /// Fails with the same errors as [`close`](Self::close).
     pub fn delete(&self) -> Result<(), Error> {
-        check_may_wait()?;
-        self.delete_async().wait()
+        blocking(|| self.delete_async())
     }
 
     /// As [`delete`](Self::delete), without waiting.

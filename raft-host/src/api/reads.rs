@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex};
 
 use crate::api::group::{Group, converting, number};
 use crate::engine::{Ask, OperationKind, Reader, panic_text};
-use crate::runtime::calls::{Callback, check_may_wait};
-use crate::runtime::pending::Pending;
+use crate::runtime::calls::Callback;
+use crate::runtime::pending::{Pending, blocking};
 use crate::types::error::{Answer, Error};
 use crate::types::lock;
 
@@ -49,8 +49,7 @@ impl Group {
         &self,
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Error> {
-        check_may_wait()?;
-        self.read_fn_async(read).wait()
+        blocking(|| self.read_fn_async(read))
     }
 
     /// As [`read_fn`](Self::read_fn), without waiting.
@@ -113,8 +112,7 @@ impl Group {
     /// # Errors
     /// Fails with the same errors as [`read`](Self::read).
     pub fn barrier(&self) -> Result<u64, Error> {
-        check_may_wait()?;
-        self.barrier_async().wait()
+        blocking(|| self.barrier_async())
     }
 
     /// As [`barrier`](Self::barrier), without waiting.
@@ -136,8 +134,7 @@ impl Group {
     /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if the timeout expires, or
     /// if 65,536 `wait_for_newer` calls are already pending in this group.
     pub fn wait_for_newer(&self, index: u64) -> Result<u64, Error> {
-        check_may_wait()?;
-        self.wait_for_newer_async(index).wait()
+        blocking(|| self.wait_for_newer_async(index))
     }
 
     /// As [`wait_for_newer`](Self::wait_for_newer), without waiting.

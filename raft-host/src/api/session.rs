@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use crate::api::group::Group;
 use crate::engine::{CommandKind, session_command};
 use crate::runtime::calls::{Callback, check_may_wait, check_process, for_pending};
-use crate::runtime::pending::Pending;
+use crate::runtime::pending::{Pending, blocking};
 use crate::types::error::{Answer, Error, ErrorKind};
 use crate::types::lock;
 
@@ -108,8 +108,7 @@ impl Session {
     /// Fails with the same errors as [`Group::propose`]. An error describes only this attempt, so
     /// an earlier attempt may still have been applied.
     pub fn repeat(&self, number: u64, command: impl AsRef<[u8]>) -> Answer {
-        check_may_wait()?;
-        self.repeat_async(number, command).wait()
+        blocking(|| self.repeat_async(number, command))
     }
 
     /// Like [`repeat`](Self::repeat), but does not wait for the result.

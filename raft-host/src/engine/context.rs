@@ -107,8 +107,8 @@ impl Context {
         mix(self.seed)
     }
 
-    pub(crate) fn warn(&mut self, group: GroupId, reason: String) {
-        self.out.warn(self.now(), Some(group), reason);
+    pub(crate) fn warn(&mut self, group: GroupId, reason: impl Into<String>) {
+        self.out.warn(self.now(), Some(group), reason.into());
     }
 
     pub(crate) fn publish(&mut self, status: Status) {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use raftcore::NodeId;
+use raftcore::{NodeId, PeerStatus};
 
 macro_rules! id {
     ($(#[$doc:meta])* $name:ident($inner:ty)) => {
@@ -64,6 +64,11 @@ impl HostId {
 impl MemberId {
     pub(crate) const fn node(self) -> Option<NodeId> {
         NodeId::new(self.0)
+    }
+
+    /// What a leader's Raft node knows about this member.
+    pub(crate) fn progress_in(self, peers: &[PeerStatus]) -> Option<&PeerStatus> {
+        peers.iter().find(|peer| peer.id.get() == self.0)
     }
 }
 

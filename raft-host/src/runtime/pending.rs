@@ -138,6 +138,12 @@ impl<T: Send + 'static> Pending<T> {
     }
 }
 
+/// The blocking form of a call. On a host thread it fails before it starts the call.
+pub(crate) fn blocking<T: Send + 'static>(start: impl FnOnce() -> Pending<T>) -> Answer<T> {
+    check_may_wait()?;
+    start().wait()
+}
+
 impl<T> Future for Pending<T> {
     type Output = Answer<T>;
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use raftcore::{Body, Message};
+use raftcore::Message;
 use raftcore_log::GroupStorage;
 
 use super::running::Running;
@@ -40,7 +40,9 @@ pub(super) struct Admission {
 /// Returns the identity of the recipient of an append, heartbeat or snapshot message, which only a
 /// leader sends. Returns `None` for other messages.
 pub(super) fn addressed_member(tag: GroupTag, message: &Message) -> Option<MemberIdentity> {
-    matches!(message.body, Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_))
+    message
+        .body
+        .is_from_leader()
         .then(|| MemberIdentity { member: message.to.into(), identity: tag.identity })
 }
 

@@ -152,7 +152,7 @@ impl Engine {
         if has_failed {
             let reason = "the leader's task has failed: this member gives up its term, so that the \
                           task starts again here or on another member";
-            self.context.warn(call.group, reason.to_owned());
+            self.context.warn(call.group, reason);
         }
         self.calls(call.group)?;
         self.with_running(call.group, |group, context| {

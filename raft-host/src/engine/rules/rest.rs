@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use raftcore::{BasicStatus, Body, Index, Membership, NodeId, RoleKind, SoftState, Status};
 
-use super::view::{GroupView, MemberView, progress_of};
+use super::view::{GroupView, MemberView};
 use crate::engine::context::{Context, TICKS_PER_ELECTION};
 use crate::engine::formats::Version;
 use crate::engine::ids::{GroupId, MemberId, Route, mix};
@@ -118,7 +118,7 @@ impl Rest {
             // Do not wake an idle follower for another follower's pre-vote: a member that is
             // partitioned from the leader sends pre-votes repeatedly.
             Body::PreVote(_) if !is_leader && !is_led_by(node, from) => {}
-            Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_) => {
+            _ if body.is_from_leader() => {
                 let query_after = context.now() + context.election_timeout();
                 *self = Self { since: context.now(), query_after, ..Self::default() };
             }
@@ -215,7 +215,7 @@ impl Rest {
         // the member is falling behind. A member that is already known to be lagging is exempt from
         // this last condition.
         let agrees = |it: &MemberView<'_>| {
-            let peer = progress_of(node, it.member.id);
+            let peer = it.member.id.progress_in(&node.progress);
             it.is_own
                 || it.health.is_running()
                     && it.answered > Some(self.since)

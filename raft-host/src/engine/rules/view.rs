@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use raftcore::{Index, PeerStatus, Status};
+use raftcore::Index;
 
-use crate::engine::ids::{HostId, MemberId, Route};
+use crate::engine::ids::{HostId, Route};
 use crate::engine::state::applied::Applied;
 use crate::engine::state::members::Member;
 use crate::types::status::Health;
@@ -39,8 +39,4 @@ impl GroupView<'_> {
         let voters = self.members.iter().filter(|it| it.is_voter && counts(it));
         voters.count() > self.applied.configuration.voters().len() / 2
     }
-}
-
-pub(crate) fn progress_of(status: &Status, member: MemberId) -> Option<&PeerStatus> {
-    status.progress.iter().find(|peer| MemberId::from(peer.id) == member)
 }

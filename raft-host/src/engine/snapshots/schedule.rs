@@ -210,7 +210,7 @@ impl Schedule {
         self.condition = Condition::Trusted;
         self.last_command = Some(self.saving_command);
         self.held.retain_mut(|hold| {
-            let Some(peer) = hold.peer(peers) else { return false };
+            let Some(peer) = hold.member.progress_in(peers) else { return false };
             hold.from = peer.progress.match_index().max(hold.from);
             if matches!(peer.progress.state(), ProgressState::Snapshot { .. }) {
                 return true;
@@ -230,7 +230,9 @@ impl Schedule {
     /// Returns the index after which log entries must be kept, so that lagging members can catch
     /// up. This covers members that were sent a snapshot, and members in normal replication.
     pub(crate) fn needed_after(&self, peers: &[PeerStatus]) -> Option<Index> {
-        let from = |hold: &Hold| Some(hold.peer(peers)?.progress.match_index().max(hold.from));
+        let from = |hold: &Hold| {
+            Some(hold.member.progress_in(peers)?.progress.match_index().max(hold.from))
+        };
         let progress = peers.iter().map(|peer| &peer.progress);
         let following = progress.filter(|it| matches!(it.state(), ProgressState::Replicate { .. }));
         following.map(|it| it.match_index()).chain(self.held.iter().filter_map(from)).min()
@@ -257,10 +259,4 @@ struct Hold {
     /// The member's lag, in entries, measured each time the leader stores a new snapshot. `None`
     /// until the first measurement after the snapshot transfer to this member has ended.
     lag: Option<u64>,
-}
-
-impl Hold {
-    fn peer<'a>(&self, peers: &'a [PeerStatus]) -> Option<&'a PeerStatus> {
-        peers.iter().find(|peer| MemberId::from(peer.id) == self.member)
-    }
 }

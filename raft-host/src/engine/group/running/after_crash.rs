@@ -102,7 +102,7 @@ impl Running {
     /// here only after startup.
     pub(super) fn end_replay_if_caught_up(&mut self) {
         let is_over = self.machine.is_some() && self.health.keeps_up();
-        let applied = self.applied.position.index;
+        let applied = self.applied_index();
         if let Some(replaying) = self.work.replaying.take_if(|it| is_over && applied >= it.last) {
             replaying.file.clear_suspect(self.tag.group.0);
         }

@@ -61,7 +61,7 @@ impl Running {
         for batch in batches {
             for entry in batch.entries.iter().take_while(|entry| entry.index <= last) {
                 // Skip entries that a restored snapshot already contains.
-                if entry.index <= self.applied.position.index {
+                if entry.index <= self.applied_index() {
                     continue;
                 }
                 let applied = match failure.take_if(|(index, _)| *index == entry.index) {
@@ -91,7 +91,7 @@ impl Running {
         self.to_apply.splice(..0, unfinished);
         self.digests.wanted = to_digest;
         self.drop_lost_skips(context)?;
-        let applied = self.applied.position.index.0;
+        let applied = self.applied_index().0;
         let commands = self.applied.state.commands;
         if self.applied.state.machine_version != version {
             context.publish(self.status(context));
@@ -148,7 +148,7 @@ impl Running {
     fn apply_decision(&mut self, decision: Decision, context: &mut Context) {
         for member in self.applied.on_decision(&decision) {
             let notice = GroupFrame::Removed { member: Some(member.id) };
-            context.peers.send_to_group(member.route(), self.tag, notice);
+            self.send_frame(context, member.route(), notice);
         }
         match decision {
             // Take a new snapshot after the format version is raised, because the new version may

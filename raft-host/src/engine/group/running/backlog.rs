@@ -58,8 +58,8 @@ impl Running {
     /// this member is paused only if its own state machine is lagging. For a leader, see
     /// `is_overloaded`.
     pub(super) fn tick_backlog(&mut self, context: &mut Context) {
-        let applied = self.applied.position.index;
-        if applied >= self.node.last_position().index {
+        let applied = self.applied_index();
+        if applied >= self.last_index() {
             // The whole log is applied, so reset the count of unapplied bytes. The count may still
             // be above zero, because it includes entries that a new leader overwrote before they
             // were applied.
@@ -76,13 +76,13 @@ impl Running {
         self.backlog.is_too_long = is_over_limit && self.backlog.is_late;
         self.backlog.is_blocked = is_over_limit
             && !self.backlog.has_commit_advanced
-            && self.backlog.commit < self.node.last_position().index;
+            && self.backlog.commit < self.last_index();
         if self.backlog.is_too_long
             && self.observe_self(context).lag.delay() > context.election_timeout()
         {
             let reason = "the state machine is too slow for the group's commands: this member \
                           accepts no more entries until it has applied its backlog";
-            context.warn(self.tag.group, reason.to_owned());
+            self.warn(context, reason);
         }
     }
 

@@ -11,7 +11,6 @@ use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{Endpoint, MemberId, Route};
 use crate::engine::rules::replies::Confirmation;
 use crate::engine::rules::waits::{Facts, Until, Wait};
-use crate::engine::state::applied::Applied;
 use crate::engine::state::members::Member;
 use crate::types::error::{Error, ErrorKind};
 
@@ -47,7 +46,7 @@ impl Running {
     /// The highest commit index that this member knows of, and its applied index.
     pub(crate) fn indexes(&self) -> (Index, Index) {
         let commit = self.commit().max(self.health.leader_commit.unwrap_or_default());
-        (commit, self.applied.position.index)
+        (commit, self.applied_index())
     }
 
     /// Completes the waiting calls whose condition is met, and sends the requests that the
@@ -65,7 +64,7 @@ impl Running {
     /// Repeats the latest request for a leadership transfer on each tick. One request is not
     /// enough: the leader may not be known yet, and it aborts a transfer after an election timeout.
     fn ask_for_transfer(&mut self, context: &Context) {
-        let latest = self.calls.waits.wanted_leader(&self.applied.state.members);
+        let latest = self.calls.waits.wanted_leader(self.members());
         let target =
             latest.filter(|target| !self.is_leader() || self.may_transfer_to(*target, context));
         if let Some(target) = target.and_then(MemberId::node) {
@@ -94,15 +93,15 @@ impl Running {
 
     pub(super) fn ask_for_confirmation(&self, voter: &Member, context: &mut Context) {
         let query = GroupFrame::AppliedQuery { asked: context.now().as_nanos() as u64 };
-        context.peers.send_to_group(self.route_of(voter), self.tag, query);
+        self.send_frame(context, self.route_of(voter), query);
     }
 
     /// Responds to an `AppliedQuery` with this member's applied index. Does not respond if this
     /// member is shutting down or is not ready, for example because it lags or its disk is full.
     pub(super) fn on_applied_query(&self, sender: Endpoint, asked: u64, context: &mut Context) {
         if !self.is_closing && !context.is_closing && self.own_health(context).is_ready() {
-            let index = self.applied.position.index.0;
-            context.peers.send_to_group(sender, self.tag, GroupFrame::Applied { asked, index });
+            let index = self.applied_index().0;
+            self.send_frame(context, sender, GroupFrame::Applied { asked, index });
         }
     }
 
@@ -116,16 +115,14 @@ impl Running {
     /// Whether so many voters have lost their data folders that the remaining voters are not a
     /// majority.
     fn is_quorum_lost(&self, context: &Context) -> bool {
-        let Applied { state, configuration, .. } = &self.applied;
-        let voters = state.members.iter().filter(|member| member.votes_in(configuration));
-        let lost = voters.filter(|member| self.is_lost(member, context)).count();
-        lost > 0 && 2 * lost >= configuration.voters().len()
+        let lost = self.voters().filter(|member| self.is_lost(member, context)).count();
+        lost > 0 && 2 * lost >= self.applied.configuration.voters().len()
     }
 
     /// Stops counting timed-out commands as in flight for flow control. A timed-out command is
     /// still counted as long as its entry may be in the log, waiting to be committed or applied.
     fn forget_late_commands(&mut self, context: &Context) {
-        if self.applied.position.index >= self.node.last_position().index {
+        if self.applied_index() >= self.last_index() {
             self.calls.proposals.forget_late(context.now());
         } else if self.health.keeps_up() && self.backlog.has_commit_advanced {
             // A busy group always has unapplied entries, so the case above may never occur. Use the

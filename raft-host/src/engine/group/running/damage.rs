@@ -65,7 +65,7 @@ impl Running {
             let reason = format!(
                 "the snapshot cannot be read, and is made again from the current state: {failure}"
             );
-            context.warn(self.tag.group, reason);
+            self.warn(context, reason);
             self.propose_later_entry(context);
         }
     }

@@ -50,7 +50,7 @@ impl Running {
         if self.deadline_timer.attempts == STUCK_ATTEMPTS {
             let reason = "the state machine's deadline does not move, so each tick writes a \
                           log entry: make on_deadline handle everything that is due";
-            context.warn(self.tag.group, reason.to_owned());
+            self.warn(context, reason);
         }
     }
 

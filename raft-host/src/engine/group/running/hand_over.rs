@@ -12,7 +12,6 @@ use super::health::reports_health;
 use crate::engine::context::Context;
 use crate::engine::ids::{MemberId, mix};
 use crate::engine::rules::replies::Confirmation;
-use crate::engine::rules::view::progress_of;
 use crate::engine::rules::waits::Until;
 use crate::engine::state::members::Member;
 use crate::types::status::Health;
@@ -101,10 +100,7 @@ impl Running {
                 Health::Healthy => "it reaches too few voters that accept entries",
                 _ => "its state machine is behind in applying committed entries",
             };
-            context.warn(
-                self.tag.group,
-                format!("this member hands over leadership, because {cause}"),
-            );
+            self.warn(context, format!("this member hands over leadership, because {cause}"));
             self.hand_over_among(|member| better.contains(&member), context);
         }
     }
@@ -235,9 +231,7 @@ impl Running {
     /// Whether the voter can take over leadership soon. A transfer blocks commands, so it is
     /// started only if this returns true.
     pub(super) fn may_transfer_to(&self, id: MemberId, context: &Context) -> bool {
-        let (Some(leadership), Some(member)) =
-            (&self.leadership, self.applied.state.members.get(id))
-        else {
+        let (Some(leadership), Some(member)) = (&self.leadership, self.members().get(id)) else {
             return false;
         };
         let answered = self.contact(id).and_then(|contact| contact.answered);
@@ -247,6 +241,6 @@ impl Running {
         context.now() >= leadership.hand_over.not_before
             && answered.is_some_and(|at| context.now() < at + context.election_timeout())
             && self.health_of(member, context).is_running()
-            && progress_of(&self.node.status(), id).is_some_and(is_replicating)
+            && id.progress_in(&self.node.status().progress).is_some_and(is_replicating)
     }
 }

@@ -81,7 +81,7 @@ impl Running {
     pub(crate) fn on_no_room_for_snapshot(&mut self, bytes: u64, context: &mut Context) {
         self.health.lacks_room_until = context.now() + context.election_timeout();
         let reason = format!("the disk has no room for a snapshot of {bytes} bytes");
-        context.warn(self.tag.group, reason);
+        self.warn(context, reason);
     }
 
     /// Whether this member is the leader or is in contact with one, and is not restoring its state.
@@ -130,7 +130,7 @@ impl Running {
         let Some(mut leadership) = self.leadership.take() else { return };
         leadership.clock += context.tick();
         let commit = self.commit();
-        let members = &self.applied.state.members;
+        let members = self.members();
         leadership.contacts.retain(|(member, _)| members.get(*member).is_some());
         for member in members.iter().filter(|member| member.id != self.own) {
             let clock = leadership.clock;
@@ -161,7 +161,7 @@ impl Running {
             voter.id == self.own || context.peers.directory.is_live(self.route_of(voter))
         };
         HealthReport {
-            applied: if self.work.is_restoring { Index::ZERO } else { self.applied.position.index },
+            applied: if self.work.is_restoring { Index::ZERO } else { self.applied_index() },
             sync_time: if sync_time < context.tick() { Duration::ZERO } else { sync_time },
             is_disk_full: context.disk.is_space_short
                 || context.now() < self.health.lacks_room_until,
@@ -192,7 +192,7 @@ impl Running {
     fn tell_leader(&self, health_report: HealthReport, context: &mut Context) {
         if let Some(leader) = self.leader().filter(|leader| reports_health(*leader, context)) {
             let frame = GroupFrame::HealthReport { member: self.own, health_report };
-            context.peers.send_to_group(leader, self.tag, frame);
+            self.send_frame(context, leader, frame);
         }
     }
 
@@ -201,7 +201,7 @@ impl Running {
     pub(super) fn tell_commit(&self, heartbeat: &Heartbeat, route: Route, context: &mut Context) {
         let index = self.commit();
         if heartbeat.commit < index && reports_health(route, context) {
-            context.peers.send_to_group(route, self.tag, GroupFrame::Committed { index: index.0 });
+            self.send_frame(context, route, GroupFrame::Committed { index: index.0 });
         }
     }
 
@@ -211,7 +211,7 @@ impl Running {
         id: MemberId,
         health_report: HealthReport,
     ) {
-        let member = self.applied.state.members.get(id);
+        let member = self.members().get(id);
         let is_sender = member.is_some_and(|member| self.route_of(member).leads_to(sender));
         let Some(leadership) = self.leadership.as_mut().filter(|_| is_sender) else { return };
         let contact = leadership.contact_mut(id);
@@ -247,11 +247,11 @@ impl Running {
     /// The index up to which entries are no longer needed in memory. On a follower, this is the
     /// applied index. On the leader, all other members must also have acknowledged the entries.
     pub(super) fn needless_entries(&self) -> Index {
-        let applied = self.applied.position.index;
+        let applied = self.applied_index();
         if !self.is_leader() {
             return applied;
         }
-        let others = self.applied.state.members.iter().filter(|member| member.id != self.own);
+        let others = self.members().iter().filter(|member| member.id != self.own);
         let stored = |member: &Member| self.contact(member.id).map_or(Index::ZERO, |it| it.stored);
         others.map(stored).fold(applied, Index::min)
     }

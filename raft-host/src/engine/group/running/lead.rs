@@ -20,7 +20,7 @@ use crate::engine::ids::{FolderId, MemberId, Route};
 use crate::engine::membership::changes::{Facts, Situation, Step};
 use crate::engine::peers::directory::Directory;
 use crate::engine::rules::invitations::{Action, Invitations, is_in_place};
-use crate::engine::rules::view::{GroupView, progress_of};
+use crate::engine::rules::view::GroupView;
 use crate::engine::state::members::Member;
 
 /// How long the leader waits for the other voters to respond before it decides on a member's
@@ -112,7 +112,7 @@ impl Running {
         // Send no invitations until this leader has caught up with its log, because its member
         // table may be stale until then. A stale table may not record the data folder of an
         // existing voter. The leader would mistake that voter for a joining host.
-        if self.applied.state.members.iter().any(lacks_place) && self.leading_term() > 0 {
+        if self.members().iter().any(lacks_place) && self.leading_term() > 0 {
             self.with_invitations(context, Invitations::tick);
         }
     }
@@ -153,12 +153,12 @@ impl Running {
         let status = self.node.status();
         self.prepare_plan(context);
         let step = if applied.term.0 == self.term() {
-            self.with_situation(&status, context, |situation| situation.next_step())
+            self.plan(&status, context, |situation| situation.next_step())
         } else if status.last_index == applied.index.next() {
             // This member has just become leader, and its empty entry is the only unapplied one.
             // Raise the group's data format version without waiting for that entry to be applied. A
             // new group then uses the new version from its first command on.
-            self.with_situation(&status, context, |situation| situation.raise_version())
+            self.plan(&status, context, |situation| situation.raise_version())
         } else {
             None
         };
@@ -182,12 +182,12 @@ impl Running {
     }
 
     /// On the leader: plans the next step of a membership change with the planner `decide`.
-    pub(super) fn with_situation<T>(
+    pub(super) fn plan(
         &self,
         status: &Status,
         context: &Context,
-        decide: impl FnOnce(&Situation<'_>) -> T,
-    ) -> T {
+        decide: fn(&Situation<'_>) -> Option<Step>,
+    ) -> Option<Step> {
         let state = &self.applied.state;
         let timeout = context.election_timeout();
         // A voter is removed only if a majority of the remaining voters is live. Otherwise the
@@ -221,7 +221,7 @@ impl Running {
     /// On the leader: the match index of a member.
     pub(super) fn match_index(&self, member: MemberId) -> Index {
         let status = self.node.status();
-        progress_of(&status, member).map_or(Index::ZERO, |peer| peer.progress.match_index())
+        member.progress_in(&status.progress).map_or(Index::ZERO, |peer| peer.progress.match_index())
     }
 
     fn facts_of(&self, member: &Member, status: &Status, context: &Context) -> Facts {
@@ -246,7 +246,7 @@ impl Running {
             health,
             has_last_step: is_connected
                 && health.is_running()
-                && progress_of(status, member.id).is_some_and(has_last_step),
+                && member.id.progress_in(&status.progress).is_some_and(has_last_step),
             is_connected,
             supports: link.map(|link| (link.folder, link.version)),
             invitee: leadership.invitations.offered_folder(member.id, route, directory),
@@ -277,7 +277,7 @@ impl Running {
             }
         };
         if let Some(leadership) = self.leadership.as_mut().filter(|_| is_appended) {
-            leadership.last_step = self.node.basic_status().last_index;
+            leadership.last_step = self.node.last_position().index;
         }
     }
 

@@ -62,7 +62,7 @@ impl Running {
         self.report_members(context);
         self.end_replay_if_caught_up();
         if !self.work.is_restoring {
-            let applied = self.applied.position.index;
+            let applied = self.applied_index();
             let commands = self.applied.state.commands;
             self.calls.reads.on_applied(applied, commands, &mut context.out);
         }
@@ -87,7 +87,7 @@ impl Running {
     /// snapshot must not compact those entries.
     pub(super) fn is_within_batch(&self) -> bool {
         let first = self.to_apply.first().and_then(|batch| batch.entries.iter().next());
-        first.is_some_and(|entry| entry.index <= self.applied.position.index)
+        first.is_some_and(|entry| entry.index <= self.applied_index())
     }
 
     fn next_task(&mut self, context: &mut Context) -> Option<Task> {
@@ -112,7 +112,7 @@ impl Running {
         let batches = self.may_apply().then(|| self.take_batches(context));
         let batches = batches.filter(|batches| !batches.is_empty())?;
         let notes = self.notes(&batches);
-        let after = self.applied.position.index;
+        let after = self.applied_index();
         self.work.apply_began = context.out.stopwatch;
         self.work.has_read_last = false;
         self.calls.proposals.is_applying = true;
@@ -179,7 +179,7 @@ impl Running {
         self.work.is_volatile = !is_durable;
         // Store the Raft configuration, so that a restart need not search the log for it. Skip this
         // if a newer configuration is already stored.
-        let index = self.applied.position.index;
+        let index = self.applied_index();
         if is_durable && index > self.storage.membership_index()? {
             self.storage.set_conf_state(index, self.applied.configuration.to_conf_state())?;
         }

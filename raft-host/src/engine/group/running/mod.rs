@@ -68,7 +68,7 @@ use crate::engine::rules::skips::Skips;
 use crate::engine::rules::waits::Until;
 use crate::engine::snapshots::schedule::Schedule;
 use crate::engine::state::applied::Applied;
-use crate::engine::state::members::Member;
+use crate::engine::state::members::{Member, Members};
 use crate::types::error::number_answer;
 use backlog::Backlog;
 use deadline_timer::DeadlineTimer;
@@ -199,13 +199,13 @@ impl Running {
     }
 
     fn voters(&self) -> impl Iterator<Item = &Member> {
-        let members = self.applied.state.members.iter();
+        let members = self.members().iter();
         members.filter(|member| member.votes_in(&self.applied.configuration))
     }
 
     /// The member that runs at this endpoint, according to the member table.
     fn member_at(&self, endpoint: Endpoint) -> Option<MemberId> {
-        let mut members = self.applied.state.members.iter();
+        let mut members = self.members().iter();
         members.find(|member| self.route_of(member).leads_to(endpoint)).map(|member| member.id)
     }
 
@@ -215,6 +215,26 @@ impl Running {
 
     const fn commit(&self) -> Index {
         self.node.hard_state().commit
+    }
+
+    const fn applied_index(&self) -> Index {
+        self.applied.position.index
+    }
+
+    fn last_index(&self) -> Index {
+        self.node.last_position().index
+    }
+
+    const fn members(&self) -> &Members {
+        &self.applied.state.members
+    }
+
+    fn send_frame(&self, context: &mut Context, to: impl Into<Route>, frame: GroupFrame) {
+        context.peers.send_to_group(to, self.tag, frame);
+    }
+
+    fn warn(&self, context: &mut Context, reason: impl Into<String>) {
+        context.warn(self.tag.group, reason);
     }
 
     fn leader(&self) -> Option<Route> {
@@ -231,7 +251,7 @@ impl Running {
     }
 
     fn route_to(&self, id: MemberId) -> Option<Route> {
-        if let Some(member) = self.applied.state.members.get(id) {
+        if let Some(member) = self.members().get(id) {
             return Some(self.route_of(member));
         }
         let newer = self.routes.newer.iter().find(|(member, _)| *member == id);
@@ -245,8 +265,8 @@ impl Running {
     /// For each other member, yields its route and the address that the replicated member table
     /// lists for it.
     fn others(&self) -> impl Iterator<Item = (Route, Option<&str>)> {
-        let own_host = self.applied.state.members.get(self.own).map(|own| own.host);
-        let others = self.applied.state.members.iter();
+        let own_host = self.members().get(self.own).map(|own| own.host);
+        let others = self.members().iter();
         let others =
             others.filter(move |member| member.id != self.own && Some(member.host) != own_host);
         others.map(|member| (self.route_of(member), member.address.as_deref()))
@@ -256,7 +276,7 @@ impl Running {
     /// receives no messages. See `Timers::muted_until` for the reason.
     fn is_muted(&mut self, context: &Context) -> bool {
         let Some(until) = self.timers.muted_until else { return false };
-        let knows_members = self.applied.position.index >= self.commit();
+        let knows_members = self.applied_index() >= self.commit();
         let were_all_tried =
             || self.others().all(|(route, _)| context.peers.directory.was_tried(route));
         if context.now() >= until

@@ -64,7 +64,7 @@ impl Running {
                 && let Some(part) =
                     self.calls.proposals.next_to_forward(term, context.out.stopwatch)
             {
-                context.peers.send_to_group(leader, self.tag, GroupFrame::Forward { term, part });
+                self.send_frame(context, leader, GroupFrame::Forward { term, part });
             }
         }
         if let Some(request) =
@@ -155,7 +155,7 @@ impl Running {
     /// Registers this member's data folder id, address and metadata in the member table, if the
     /// table has different values.
     pub(super) fn register(&mut self, context: &Context) {
-        let Some(own) = self.applied.state.members.get(self.own) else { return };
+        let Some(own) = self.members().get(self.own) else { return };
         let address = &context.settings.address;
         let has_metadata = self.applied.state.version < Version::TWO
             || *own.metadata == *context.settings.options.metadata;

@@ -111,8 +111,8 @@ impl Running {
             Ok(()) => self.node.retry_appends()?,
             // Only warn if the disk read failed. The read is retried after the next heartbeat
             // response from the member that needs the entries.
-            Err(failure) => context.warn(
-                self.tag.group,
+            Err(failure) => self.warn(
+                context,
                 format!("log entries that another member needs cannot be read: {failure}"),
             ),
         }

@@ -108,12 +108,8 @@ impl Running {
     }
 
     fn tell_if_removed(&self, sender: Endpoint, member: MemberId, context: &mut Context) {
-        if self.applied.state.members.was_removed(member) && !self.can_rejoin(sender, context) {
-            context.peers.send_to_group(
-                sender,
-                self.tag,
-                GroupFrame::Removed { member: Some(member) },
-            );
+        if self.members().was_removed(member) && !self.can_rejoin(sender, context) {
+            self.send_frame(context, sender, GroupFrame::Removed { member: Some(member) });
         }
     }
 
@@ -156,8 +152,7 @@ impl Running {
             context.warn(tag.group, reason);
             return Ok(());
         }
-        let is_from_leader =
-            matches!(message.body, Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_));
+        let is_from_leader = message.body.is_from_leader();
         if to != self.own {
             // Protocol version 1 does not notify a host that it was removed and added again. The
             // host infers this when the leader addresses it by a member number (Raft node id)
@@ -217,7 +212,7 @@ impl Running {
         id: MemberId,
         context: &mut Context,
     ) -> bool {
-        let members = &self.applied.state.members;
+        let members = self.members();
         if let Some(member) = members.get(id) {
             let is_member = self.route_of(member).leads_to(sender);
             if !is_member {
@@ -226,7 +221,7 @@ impl Running {
                     "host {host} sends messages as member {id}, but does not run on that member's \
                      folder. If its disk was lost, empty the folder and add the host again"
                 );
-                context.warn(self.tag.group, reason);
+                self.warn(context, reason);
             }
             return is_member;
         }

@@ -21,7 +21,7 @@ impl Running {
     pub(super) fn can_rejoin(&self, endpoint: Endpoint, context: &Context) -> bool {
         let is_free = |member: &Member| member.may_be_replaced || member.route().leads_to(endpoint);
         let link = context.peers.directory.link(endpoint.into());
-        self.applied.state.members.staying(endpoint.host).is_some_and(is_free)
+        self.members().staying(endpoint.host).is_some_and(is_free)
             && link.is_some_and(|link| link.version >= Version::THREE)
     }
 

@@ -35,14 +35,13 @@ impl Running {
         History {
             member: self.own,
             commands: self.applied.state.commands,
-            is_idle: self.applied.position.index >= self.commit(),
+            is_idle: self.applied_index() >= self.commit(),
             skipped: self.skips.commands().to_vec(),
         }
     }
 
     pub(crate) fn report(&self, nonce: u64, machine_version: u32) -> Report {
-        let applied =
-            self.applied.position.index.0 - u64::from(self.digests.wanted.contains(&nonce));
+        let applied = self.applied_index().0 - u64::from(self.digests.wanted.contains(&nonce));
         let digest = self.digests.get(nonce);
         let history = self.history();
         Report { nonce, machine_version, applied, is_stopped: false, digest, history }
@@ -51,12 +50,9 @@ impl Running {
     /// Stores the state digest that a job has computed, for the `verify` calls that requested it.
     pub(super) fn on_digested(&mut self, made: Result<u128, Failure>, context: &mut Context) {
         let warn = |failure: &Failure| {
-            context.warn(
-                self.tag.group,
-                format!("the digest of the state could not be computed: {failure}"),
-            );
+            self.warn(context, format!("the digest of the state could not be computed: {failure}"));
         };
-        let entry = self.applied.position.index.0;
+        let entry = self.applied_index().0;
         let commands = self.applied.state.commands;
         self.digests.on_made(Digest { entry, commands, value: made.inspect_err(warn).ok() });
         // Verify the stored snapshot too, because a restart would load the state from it.
@@ -86,7 +82,7 @@ impl Running {
 
     /// Stops skipping the commands that a quorum recovery has lost.
     pub(super) fn drop_lost_skips(&mut self, context: &mut Context) -> Result<(), Failure> {
-        let last = self.node.last_position().index;
+        let last = self.last_index();
         if let Some(kept) = self.skips.without_lost(&self.applied, self.own, last) {
             Repairs::write_skipped(&self.storage, &kept)?;
             self.skips = Skips::new(kept);
@@ -106,7 +102,7 @@ impl Running {
             own: self.own,
             storage: self.storage.clone(),
             others: self.routes.listed.clone(),
-            applied: self.applied.position.index.0,
+            applied: self.applied_index().0,
             commands: self.applied.state.commands,
             failed_command,
             skips: std::mem::take(&mut self.skips),
@@ -125,12 +121,12 @@ impl Running {
             Agreement::Agreed => return true,
             Agreement::Unknown => {
                 let question = GroupFrame::Skips { history: self.history(), is_answer: false };
-                context.peers.send_to_group(route, self.tag, question);
+                self.send_frame(context, route, question);
             }
             Agreement::OldRelease => {
                 let reason =
                     "runs a release that cannot skip commands, so it is excluded: upgrade it";
-                context.warn(self.tag.group, format!("host {} {reason}", route.host));
+                self.warn(context, format!("host {} {reason}", route.host));
             }
         }
         false

@@ -5,7 +5,7 @@ use raftcore::{Index, Term};
 use super::Running;
 use crate::engine::context::Context;
 use crate::engine::formats::Version;
-use crate::engine::ids::{HostId, MemberId};
+use crate::engine::ids::HostId;
 use crate::engine::state::members::Member;
 use crate::types::event::Event;
 use crate::types::status::{MemberStatus, Status};
@@ -38,16 +38,16 @@ impl Running {
 
     /// Builds the status, reusing the allocation of `members`.
     fn status_in(&self, mut members: Vec<MemberStatus>, context: &Context) -> Status {
-        let last = self.node.last_position().index;
+        let last = self.last_index();
         // `Node::status` is expensive, and only a leader's status has replication progress.
         let progress = if self.is_leader() { self.node.status().progress } else { Vec::new() };
-        let table = self.applied.state.members.iter();
+        let table = self.members().iter();
         members.resize_with(table.len(), MemberStatus::default);
         members.shrink_to_fit();
         for (shown, member) in members.iter_mut().zip(table) {
             let route = self.route_of(member);
             let is_lost = self.is_lost(member, context);
-            let peer = progress.iter().find(|peer| MemberId::from(peer.id) == member.id);
+            let peer = member.id.progress_in(&progress);
             let link = context.peers.directory.link(route);
             let mut address = std::mem::take(&mut shown.address);
             member.address.as_deref().unwrap_or_default().clone_into(&mut address);
@@ -71,7 +71,7 @@ impl Running {
             leader: self.leader().map(|leader| leader.host.0),
             term: self.term(),
             commit: self.commit().0,
-            applied: self.applied.position.index.0,
+            applied: self.applied_index().0,
             last: last.0,
             commands: self.applied.state.commands,
             members,
@@ -84,7 +84,7 @@ impl Running {
     }
 
     fn is_shown_as_voter(&self, member: &Member) -> bool {
-        self.applied.state.members.is_shown_as_voter(member, &self.applied.configuration)
+        self.members().is_shown_as_voter(member, &self.applied.configuration)
     }
 
     /// Emits `Event::Leader` if the leader or the term has changed. If this member is the leader,
@@ -142,7 +142,7 @@ impl Running {
             return;
         }
         let hosts = |votes: bool| {
-            let members = self.applied.state.members.iter();
+            let members = self.members().iter();
             members
                 .filter(|member| self.is_shown_as_voter(member) == votes)
                 .map(|member| member.host.0)

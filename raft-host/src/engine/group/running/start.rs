@@ -197,7 +197,7 @@ impl Running {
             self.tag.group,
             member_identity,
             asker,
-            &self.applied.state.members,
+            self.members(),
             &self.routes.founders,
         )
     }

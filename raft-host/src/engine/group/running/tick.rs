@@ -19,7 +19,7 @@ impl Running {
             || self.snapshots.is_pending()
             || !self.timers.is_registered
             || self.health.needs_ticks()
-            || self.applied.position.index < self.commit()
+            || self.applied_index() < self.commit()
     }
 
     pub(crate) fn alarm(&self, is_ticked: bool) -> Option<Duration> {
@@ -61,7 +61,7 @@ impl Running {
 
     fn call_first_election(&mut self, context: &Context) -> Result<(), Failure> {
         let Some(ticks) = self.timers.first_election else { return Ok(()) };
-        if self.applied.position.index >= self.commit() && !self.is_muted(context) {
+        if self.applied_index() >= self.commit() && !self.is_muted(context) {
             self.timers.first_election = ticks.checked_sub(1);
             if ticks == 0 && self.node.soft_state().leader.is_none() && self.term() <= 1 {
                 self.node.campaign()?;
@@ -101,7 +101,7 @@ impl Running {
             return;
         }
         let status = self.node.status();
-        if self.with_situation(&status, context, |situation| situation.next_step()).is_none()
+        if self.plan(&status, context, |situation| situation.next_step()).is_none()
             && self.rest.begin_if_idle(&self.view(&self.applied, context), &status, context)
         {
             let index = status.last_index.0;
@@ -125,7 +125,7 @@ impl Running {
             }
             Some(Silence::AskForHeartbeats { leader, is_long }) => {
                 if directory.is_live(leader) {
-                    context.peers.send_to_group(leader, self.tag, GroupFrame::Wake);
+                    self.send_frame(context, leader, GroupFrame::Wake);
                 }
                 if is_long && self.voters().all(|it| it.id != self.own) {
                     // Ignore the error: the node's next tick reports any fault.
@@ -138,7 +138,7 @@ impl Running {
 
     pub(super) fn send_to_others(&self, frame: &GroupFrame, context: &mut Context) {
         for (route, _) in self.others() {
-            context.peers.send_to_group(route, self.tag, frame.clone());
+            self.send_frame(context, route, frame.clone());
         }
     }
 
@@ -148,7 +148,7 @@ impl Running {
             let query = GroupFrame::MemberQuery { member: self.own };
             self.send_to_others(&query, context);
             for (_, route) in &self.routes.newer {
-                context.peers.send_to_group(*route, self.tag, query.clone());
+                self.send_frame(context, *route, query.clone());
             }
         }
     }
@@ -157,10 +157,10 @@ impl Running {
     /// member table records which host runs each member. Fails if the table names a different host,
     /// or if the member was removed.
     fn check_own_member(&self, context: &mut Context) -> Result<(), Failure> {
-        let members = &self.applied.state.members;
+        let members = self.members();
         let opener = context.host();
         match members.get(self.own) {
-            _ if self.applied.position.index < self.recovered_at => Ok(()),
+            _ if self.applied_index() < self.recovered_at => Ok(()),
             Some(own) if own.host != opener => Err(Failure::WrongHost { owner: own.host, opener }),
             Some(_) => Ok(context.disk.record_owner(opener)?),
             None if members.was_removed(self.own) => Err(Failure::Removed),
