@@ -41,8 +41,13 @@ impl Reclaim {
     /// trigger a check for unused log files.
     pub(crate) const fn new(log_bytes: u64, segment_bytes: u64) -> Self {
         let freed = segment_bytes;
-        let look_after = segment_bytes;
-        Self { credit: log_bytes, freed, look_after, pending_copies: 0, is_due: false }
+        Self {
+            credit: log_bytes,
+            freed,
+            look_after: segment_bytes,
+            pending_copies: 0,
+            is_due: false,
+        }
     }
 
     /// Records that the entries of `run` are obsolete. Adds their size to both `freed` and
@@ -118,7 +123,7 @@ impl State {
                 break;
             }
             end = next.address;
-            total = total + work;
+            total += work;
         }
         let is_old = |run: &Run| {
             run.address < end && run.address + u64::from(run.len) <= self.synced_address

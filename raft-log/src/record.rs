@@ -388,8 +388,8 @@ impl<'a> Fields<'a> {
                 let file = self.u64()?;
                 let bytes = self.u64()?;
                 let conf_state = self.conf_state()?;
-                let is_stream = flags & 2 != 0;
-                let snapshot = StoredSnapshot { position, conf_state, file, bytes, is_stream };
+                let snapshot =
+                    StoredSnapshot { position, conf_state, file, bytes, is_stream: flags & 2 != 0 };
                 Record::Snapshot { snapshot, replaces_log: flags & 1 != 0 }
             }
             EXTENT => Record::Extent { base: self.position()?, last: self.index()? },

@@ -81,8 +81,12 @@ impl Failed {
                 for status in running.groups() {
                     let Some(index) = status["failed_command"].as_u64() else { continue };
                     let group = id_of(status);
-                    let reason = cell(&status["stopped"]);
-                    all.push(Self { group, index, reason, command: Vec::new() });
+                    all.push(Self {
+                        group,
+                        index,
+                        reason: cell(&status["stopped"]),
+                        command: Vec::new(),
+                    });
                 }
             }
             Target::Stopped(stopped) => {

@@ -219,7 +219,7 @@ impl Pool {
         let mut state = lock(&self.state);
         state.inline.extend(driver.take_tasks().filter_map(|task| link.single.take(task)));
         state.parked = Some(driver);
-        state.loans = state.loans + 1;
+        state.loans += 1;
         if std::mem::take(&mut state.is_watch_asleep) {
             self.has_loan.notify_one();
         }
@@ -378,7 +378,7 @@ fn take_over(state: &mut State, loan: Loan, is_slow: bool) {
     lane.is_scheduled = true;
     lane.running = Some((began, loan.method));
     state.loan = None;
-    state.busy = state.busy + 1;
+    state.busy += 1;
     for task in std::mem::take(&mut state.inline) {
         let has_worker = state.busy < MAX_WORKERS && task.lane.purpose != Purpose::Wake;
         if has_worker || task.lane == loan.lane {

@@ -69,8 +69,7 @@ const fn host_of(member: u64) -> usize {
 impl Cluster {
     pub(super) fn new(seed: u64, size: u64, referee: Arc<Mutex<Referee>>) -> Self {
         let world = World::new(seed, size as usize);
-        let members = (0..size).map(|_| None).collect();
-        Self { world, referee, members, answers: Vec::new() }
+        Self { world, referee, members: (0..size).map(|_| None).collect(), answers: Vec::new() }
     }
 
     pub(super) const fn size(&self) -> u64 {
@@ -137,8 +136,8 @@ impl Cluster {
         let mut link = Link::new(&options, (address_text(id), ""), shared_status, None);
         link.port = Some(port);
         let link = Arc::new(link);
-        let replies = BTreeMap::new();
-        let member = Member { link: Arc::clone(&link), last_job: 0, last_call: 0, replies };
+        let member =
+            Member { link: Arc::clone(&link), last_job: 0, last_call: 0, replies: BTreeMap::new() };
         self.members[host_of(id)] = Some(member);
         Ok(link)
     }

@@ -76,9 +76,16 @@ impl Observed {
         referee: Arc<Mutex<Referee>>,
         compare_results: bool,
     ) -> Self {
-        let restored = None;
-        let has_read = Cell::new(false);
-        Self { subject, member, referee, compare_results, index: 0, restored, has_read, version: 1 }
+        Self {
+            subject,
+            member,
+            referee,
+            compare_results,
+            index: 0,
+            restored: None,
+            has_read: Cell::new(false),
+            version: 1,
+        }
     }
 
     /// Returns the digest of the state, and the state machine's next timer deadline. If the digest
@@ -112,12 +119,15 @@ impl Observed {
     /// are empty.
     fn observation(&self) -> Option<Observation> {
         let (state, deadline) = self.look()?;
-        let member = self.member;
-        let restored = self.restored;
-        let has_read = self.has_read.get();
-        let command = Default::default();
-        let result = Default::default();
-        Some(Observation { member, restored, has_read, command, result, state, deadline })
+        Some(Observation {
+            member: self.member,
+            restored: self.restored,
+            has_read: self.has_read.get(),
+            command: Default::default(),
+            result: Default::default(),
+            state,
+            deadline,
+        })
     }
 
     /// Runs a read, and reports a failure if it has changed the state. `query` is `None` for a read

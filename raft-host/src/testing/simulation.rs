@@ -133,8 +133,8 @@ impl<G> Simulation<G> {
         let referee = Arc::new(Mutex::new(Referee::new(seed)));
         let driver = Driver::start(Cluster::new(seed, members, Arc::clone(&referee)))?;
         let make = Box::new(make);
-        let groups = Vec::new();
-        let mut this = Self { driver, referee, make, groups, compare_results, has_stepped: false };
+        let mut this =
+            Self { driver, referee, make, groups: Vec::new(), compare_results, has_stepped: false };
         for member in 1..=members {
             let handles = this.start(member)?;
             this.groups.push(handles);

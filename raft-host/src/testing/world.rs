@@ -105,9 +105,14 @@ impl<E> World<E> {
         let mut random = Random::new(seed);
         let host = |address| SimHost::new(address, SimDisk::new(random.next()));
         let hosts = (1..=hosts as u64).map(host).collect();
-        let network = Network::default();
-        let queue = BTreeMap::new();
-        Self { now: 0, random, network, hosts, queue, added: 0 }
+        Self {
+            now: 0,
+            random,
+            network: Network::default(),
+            hosts,
+            queue: BTreeMap::new(),
+            added: 0,
+        }
     }
 
     pub fn is_up(&self, host: usize) -> bool {

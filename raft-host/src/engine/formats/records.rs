@@ -136,8 +136,10 @@ impl HostRecords {
         const JUMP: u64 = 1 << 48;
         if let Some(own) = Self::read(storage)?.own {
             let start = own.start.saturating_add(JUMP);
-            let epoch = own.epoch.saturating_add(JUMP);
-            Self::write_own(storage, Incarnation { start, epoch, ..own })?;
+            Self::write_own(
+                storage,
+                Incarnation { start, epoch: own.epoch.saturating_add(JUMP), ..own },
+            )?;
         }
         storage.write_records(&[(REFUSAL, &[])])
     }

@@ -61,14 +61,12 @@ impl Founder {
         records.claim_as_founder(context.endpoint());
         records.objection.take_if(|objection| objection.members_hash != members_hash);
         records.write(&pending_member.storage)?;
-        let non_founders = BTreeMap::new();
-        let reported_missing = Vec::new();
         Ok(Self {
             founding,
-            non_founders,
+            non_founders: BTreeMap::new(),
             members_hash,
             next_query: Duration::ZERO,
-            reported_missing,
+            reported_missing: Vec::new(),
         })
     }
 
@@ -101,9 +99,10 @@ impl Founder {
         self.ask(pending_member, context);
         let missing = self.missing();
         if missing != self.reported_missing && !missing.is_empty() {
-            let group = pending_member.group().0;
-            let hosts = missing.clone();
-            context.out.event(Event::WaitsForFounders { group, hosts });
+            context.out.event(Event::WaitsForFounders {
+                group: pending_member.group().0,
+                hosts: missing.clone(),
+            });
         }
         self.reported_missing = missing;
         let objection = self.objection(pending_member);
@@ -197,9 +196,10 @@ impl Founder {
         context: &mut Context,
     ) -> Result<(), Failure> {
         if pending_member.records.objection.is_none() {
-            let members_hash = self.members_hash;
-            let reason = objection.to_string();
-            pending_member.records.objection = Some(StoredObjection { members_hash, reason });
+            pending_member.records.objection = Some(StoredObjection {
+                members_hash: self.members_hash,
+                reason: objection.to_string(),
+            });
             pending_member.records.write(&pending_member.storage)?;
             context.disk.request_sync();
         }

@@ -46,8 +46,12 @@ impl Group {
         let mut calls = Calls::new(Origin(context.random()));
         calls.waits.push(Wait { caller, deadline: Duration::MAX, until: Until::Restored });
         let machine = Machine::new(machine);
-        let versions = Versions::FIRST;
-        context.out.run(Work::Call { group: id, machine, versions, task: Task::Recall });
+        context.out.run(Work::Call {
+            group: id,
+            machine,
+            versions: Versions::FIRST,
+            task: Task::Recall,
+        });
         let opening = Opening { calls, machine: None, members, is_admitted: false };
         Self::new(id, Phase::Opening(Box::new(opening)))
     }

@@ -41,9 +41,14 @@ impl Stopped {
     }
 
     pub(super) fn report(&self, nonce: u64, machine_version: u32) -> Report {
-        let applied = self.applied;
-        let history = self.history();
-        Report { nonce, machine_version, applied, is_stopped: true, digest: None, history }
+        Report {
+            nonce,
+            machine_version,
+            applied: self.applied,
+            is_stopped: true,
+            digest: None,
+            history: self.history(),
+        }
     }
 
     /// Handles another member's list of the failing commands that an operator chose to skip.

@@ -106,9 +106,11 @@ mod tests {
         for (latest, now) in [(0, Duration::ZERO), (9, Duration::ZERO), (9, wait)] {
             lag.update(Index(0), Index(latest), now, TIMEOUT);
         }
-        let applied = Index(9999 - wait_millis);
-        let sync_time = Duration::from_millis(sync_millis);
-        let health_report = HealthReport { applied, sync_time, ..HealthReport::default() };
+        let health_report = HealthReport {
+            applied: Index(9999 - wait_millis),
+            sync_time: Duration::from_millis(sync_millis),
+            ..HealthReport::default()
+        };
         Observation { is_lost: false, is_host_live: true, is_running: true, lag, health_report }
     }
 

@@ -61,9 +61,10 @@ impl Groups {
     pub(super) fn insert(&mut self, id: GroupId, group: Group) {
         let is_active = false;
         let is_ticked = false;
-        let is_touched = false;
-        self.all
-            .insert(id, Box::new(Slot { group, is_active, is_ticked, is_touched, alarm: None }));
+        self.all.insert(
+            id,
+            Box::new(Slot { group, is_active, is_ticked, is_touched: false, alarm: None }),
+        );
         self.touch(id);
     }
 

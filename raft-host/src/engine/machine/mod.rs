@@ -165,8 +165,7 @@ impl Task {
 
 impl Machine {
     pub(crate) fn new(program: Box<dyn StateMachine>) -> Self {
-        let versions = Versions::FIRST;
-        Self { program, versions, supported: 1, deadline: None, stored_mark: None }
+        Self { program, versions: Versions::FIRST, supported: 1, deadline: None, stored_mark: None }
     }
 
     /// Runs a task on the state machine. `versions` are the group's active format version and state

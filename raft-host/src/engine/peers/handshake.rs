@@ -172,17 +172,20 @@ mod tests {
 
     fn local(groups: &[(u64, u64)], cluster: Option<&str>) -> Local {
         let groups = groups.iter().map(|&(id, identity)| (GroupId(id), GroupIdentity(identity)));
-        let incarnation = Hello::example().incarnation;
         let cluster = cluster.map(str::to_owned);
-        Local { host: HostId(2), incarnation, cluster, groups: groups.collect() }
+        Local {
+            host: HostId(2),
+            incarnation: Hello::example().incarnation,
+            cluster,
+            groups: groups.collect(),
+        }
     }
 
     #[test]
     fn adjacent_protocol_versions_are_compatible() {
         let is_accepted = |version, oldest| {
             let version = Version(version);
-            let oldest_version = Version(oldest);
-            let hello = Hello { version, oldest_version, ..Hello::example() };
+            let hello = Hello { version, oldest_version: Version(oldest), ..Hello::example() };
             local(&[], None).check_addressing(&hello, None).is_ok()
         };
         let latest = Version::LATEST.0;

@@ -28,8 +28,13 @@ pub(crate) struct Pages {
 impl Pages {
     pub(crate) fn new(options: &Options) -> Self {
         let budget = options.log.memory_bytes / 4;
-        let patience = options.election_timeout;
-        Self { budget, bytes: 0, waiting: Queue::default(), extra: None, patience }
+        Self {
+            budget,
+            bytes: 0,
+            waiting: Queue::default(),
+            extra: None,
+            patience: options.election_timeout,
+        }
     }
 
     /// The total size of the committed entries that all groups hold in memory.

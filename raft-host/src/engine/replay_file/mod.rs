@@ -82,8 +82,7 @@ impl ReplayFile {
             state.write(group);
         }
         let state = Mutex::new(state);
-        let trial_ended = Condvar::new();
-        Some(Self { path, follows_crash: suspects.is_some(), state, trial_ended })
+        Some(Self { path, follows_crash: suspects.is_some(), state, trial_ended: Condvar::new() })
     }
 
     pub(crate) fn suspect(&self, group: u64) -> Option<Suspect> {

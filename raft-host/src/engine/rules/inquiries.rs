@@ -72,9 +72,16 @@ impl Inquiry {
         nonce: u64,
         began: Duration,
     ) -> Self {
-        let reports = Replies::NONE;
-        let frames = Vec::new();
-        Self { purpose, caller, deadline, nonce, reports, frames, began, ask_after: began }
+        Self {
+            purpose,
+            caller,
+            deadline,
+            nonce,
+            reports: Replies::NONE,
+            frames: Vec::new(),
+            began,
+            ask_after: began,
+        }
     }
 
     pub(crate) fn is_late(&self, context: &Context) -> bool {

@@ -142,10 +142,13 @@ impl<'a> Changes<'a> {
         let earlier = of_host(self.folder, LastRecovery::read)?.filter(|_| self.is_resumed());
         let earlier = earlier.filter(|last| last.starts == self.own.starts);
         let set_aside = self.set_aside.clone().or(earlier.and_then(|last| last.set_aside));
-        let own_report = report::write(self.own);
-        let others = self.others;
-        let starts = self.own.starts;
-        Ok(LastRecovery { own_report, others, starts, set_aside }.write(&self.host_group()?)?)
+        Ok(LastRecovery {
+            own_report: report::write(self.own),
+            others: self.others,
+            starts: self.own.starts,
+            set_aside,
+        }
+        .write(&self.host_group()?)?)
     }
 
     fn go_on(&self, random_and_time: RandomAndTime<'_>) -> Result<(), Error> {

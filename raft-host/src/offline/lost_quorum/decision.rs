@@ -220,9 +220,14 @@ mod tests {
             MemberIdentity { member: MemberId(host), identity: GroupIdentity(identity) };
         let term = Term(1);
         let last = Position { term: Term(1), index: Index(last) };
-        let voters = vec![1, 2];
-        let snapshot = Snapshot::Intact;
-        let member = Survivor { member_identity, term, last, voters, next_voters: None, snapshot };
+        let member = Survivor {
+            member_identity,
+            term,
+            last,
+            voters: vec![1, 2],
+            next_voters: None,
+            snapshot: Snapshot::Intact,
+        };
         Survey { host: Some(host), folder: 0, starts: 1, is_old_copy, groups: [(1, member)].into() }
     }
 

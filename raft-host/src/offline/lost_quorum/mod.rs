@@ -125,9 +125,11 @@ fn recover_all(
         if let Some(continued) = Continued::read(&folder.group(group)?)?
             && continued.starts == starts(folder)?
         {
-            let folder = folders[decision.best].to_owned();
-            let last = continued.kept.0;
-            recovered.push(Recovered { group, folder, last });
+            recovered.push(Recovered {
+                group,
+                folder: folders[decision.best].to_owned(),
+                last: continued.kept.0,
+            });
         }
     }
     for (plan, folder) in plans.iter_mut().zip(opened) {

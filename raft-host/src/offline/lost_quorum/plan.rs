@@ -142,9 +142,15 @@ impl RecoveryPlan {
 
 impl RecoveryStep {
     const fn left_out(group: u64) -> Self {
-        let action = RecoveryAction::LeaveOut;
-        let newest_host = None;
-        Self { group, action, newest_host, last: 0, own_last: 0, voters: 0, surviving_voters: 0 }
+        Self {
+            group,
+            action: RecoveryAction::LeaveOut,
+            newest_host: None,
+            last: 0,
+            own_last: 0,
+            voters: 0,
+            surviving_voters: 0,
+        }
     }
 }
 

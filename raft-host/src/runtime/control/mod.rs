@@ -60,9 +60,14 @@ impl Control {
         let handle = socket(handle);
         let stop = socket(stop);
         let (published, listener) = Published::new(folder)?;
-        let unidentified = Vec::new();
-        let sessions = Vec::new();
-        let server = Server { handler, published, listener, stop, unidentified, sessions };
+        let server = Server {
+            handler,
+            published,
+            listener,
+            stop,
+            unidentified: Vec::new(),
+            sessions: Vec::new(),
+        };
         link.spawn(ThreadKind::Control, |link| server.run(link))?;
         Ok(Self(handle))
     }

@@ -18,8 +18,11 @@ use crate::types::error::Error;
 /// that host forwards the commands again.
 fn refuse(part: &Forwarded, tag: GroupTag, reason: Option<&str>, context: &mut Context) {
     let first = part.first;
-    let origin = Some(part.origin);
-    let frame = GroupFrame::NotProposed { first, reason: reason.map(str::to_owned), origin };
+    let frame = GroupFrame::NotProposed {
+        first,
+        reason: reason.map(str::to_owned),
+        origin: Some(part.origin),
+    };
     context.peers.send_to_group(part.sender, tag, frame);
 }
 

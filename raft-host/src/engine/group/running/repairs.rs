@@ -43,8 +43,14 @@ impl Running {
     pub(crate) fn report(&self, nonce: u64, machine_version: u32) -> Report {
         let applied = self.applied_index().0 - u64::from(self.digests.wanted.contains(&nonce));
         let digest = self.digests.get(nonce);
-        let history = self.history();
-        Report { nonce, machine_version, applied, is_stopped: false, digest, history }
+        Report {
+            nonce,
+            machine_version,
+            applied,
+            is_stopped: false,
+            digest,
+            history: self.history(),
+        }
     }
 
     /// Stores the state digest that a job has computed, for the `verify` calls that requested it.
@@ -53,8 +59,11 @@ impl Running {
             self.warn(context, format!("the digest of the state could not be computed: {failure}"));
         };
         let entry = self.applied_index().0;
-        let commands = self.applied.state.commands;
-        self.digests.on_made(Digest { entry, commands, value: made.inspect_err(warn).ok() });
+        self.digests.on_made(Digest {
+            entry,
+            commands: self.applied.state.commands,
+            value: made.inspect_err(warn).ok(),
+        });
         // Verify the stored snapshot too, because a restart would load the state from it.
         self.check_snapshot(context);
     }

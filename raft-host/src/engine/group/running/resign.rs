@@ -48,8 +48,8 @@ impl Running {
             (recent.pause * 2).max(timeout).min(timeout * MAX_PAUSE_ELECTION_TIMEOUTS)
         });
         let next_attempt = now + pause;
-        let offered = self.own;
-        self.resignation = Some(Box::new(Resignation { term, pause, next_attempt, offered }));
+        self.resignation =
+            Some(Box::new(Resignation { term, pause, next_attempt, offered: self.own }));
         self.wake(context);
         self.finish_waits(context);
     }

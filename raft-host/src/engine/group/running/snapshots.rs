@@ -230,9 +230,12 @@ impl Running {
         }
         let snapshot = Arc::new(self.storage.snapshot()?);
         let to = order.member;
-        let from = self.node.id();
-        let term = Term(order.term);
-        let message = &Message { to, from, term, body: Body::Snapshot(Arc::clone(&snapshot)) };
+        let message = &Message {
+            to,
+            from: self.node.id(),
+            term: Term(order.term),
+            body: Body::Snapshot(Arc::clone(&snapshot)),
+        };
         let route = self.route_to(to.into());
         let snapshot = &*snapshot;
         let route = route.filter(|_| self.skips.is_agreed_with(to.into()));

@@ -230,9 +230,11 @@ impl Running {
         for &(host, folder) in &self.routes.founders.0 {
             let Some(founder) = folder.map(|folder| Endpoint { host, folder }) else { continue };
             if founder != context.endpoint() {
-                let group = self.tag.group;
                 let answer = self.answer_founding_query(founder);
-                context.send_after_sync(founder, Frame::FoundingAnswer { group, answer });
+                context.send_after_sync(
+                    founder,
+                    Frame::FoundingAnswer { group: self.tag.group, answer },
+                );
             }
         }
     }
