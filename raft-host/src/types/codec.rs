@@ -11,6 +11,10 @@ pub(crate) trait Put {
         self.put_raw(&[value]);
     }
 
+    fn put_bool(&mut self, value: bool) {
+        self.put_u8(value.into());
+    }
+
     fn put_u32(&mut self, value: u32) {
         self.put_raw(&value.to_le_bytes());
     }
@@ -64,6 +68,10 @@ impl<'a> Take<'a> {
 
     pub(crate) fn u8(&mut self) -> Option<u8> {
         self.array::<1>().map(|[byte]| byte)
+    }
+
+    pub(crate) fn bool(&mut self) -> Option<bool> {
+        Some(self.u8()? == 1)
     }
 
     pub(crate) fn u32(&mut self) -> Option<u32> {

@@ -57,7 +57,7 @@ impl Answer {
             Some(View::Founding { founders, is_refused }) => {
                 out.put_u8(3);
                 out.put_bytes(&founders.encode());
-                out.put_u8((*is_refused).into());
+                out.put_bool(*is_refused);
             }
             Some(View::Started { identity, founders, membership_state }) => {
                 out.put_u8(4);

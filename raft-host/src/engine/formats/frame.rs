@@ -269,7 +269,7 @@ impl Frame {
                 out.put_raw(bytes);
             }),
             Self::SnapshotDone { is_stored } => {
-                put_frame(out, SNAPSHOT_DONE, |out| out.put_u8(u8::from(*is_stored)));
+                put_frame(out, SNAPSHOT_DONE, |out| out.put_bool(*is_stored));
             }
             Self::Unknown => {}
         }
@@ -326,7 +326,7 @@ impl Frame {
                 let offset = from.u64()?;
                 Self::SnapshotChunk { offset, bytes: rest(body, from) }
             }
-            SNAPSHOT_DONE => Self::SnapshotDone { is_stored: from.u8()? == 1 },
+            SNAPSHOT_DONE => Self::SnapshotDone { is_stored: from.bool()? },
             RAFT..=NOT_PROPOSED | REMOVED | SNAPSHOT | INVITE..=COMMITTED => {
                 let tag = GroupTag::take(&mut from)?;
                 Self::Group(tag, GroupFrame::decode(kind, body, from)?)
@@ -395,7 +395,7 @@ impl GroupFrame {
             Self::Report(report) => report.put(out),
             Self::Skips { history, is_answer } => {
                 history.put(out);
-                out.put_u8((*is_answer).into());
+                out.put_bool(*is_answer);
             }
             Self::HealthReport { member, health_report } => {
                 out.put_u64(member.0);
@@ -430,7 +430,7 @@ impl GroupFrame {
             APPLIED => Self::Applied { asked: from.u64()?, index: from.u64()? },
             INQUIRY => Self::Inquiry { nonce: from.u64()? },
             REPORT => Self::Report(Box::new(Report::take(&mut from)?)),
-            SKIPS => Self::Skips { history: History::take(&mut from)?, is_answer: from.u8()? == 1 },
+            SKIPS => Self::Skips { history: History::take(&mut from)?, is_answer: from.bool()? },
             HEALTH_REPORT => Self::HealthReport {
                 member: MemberId(from.u64()?),
                 health_report: HealthReport::take(&mut from)?,

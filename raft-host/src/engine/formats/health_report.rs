@@ -27,7 +27,7 @@ impl HealthReport {
         out.put_u64(self.applied.0);
         out.put_u32(self.sync_time.as_millis().try_into().unwrap_or(u32::MAX));
         for flag in [self.is_disk_full, self.has_backlog, self.has_ended] {
-            out.put_u8(flag.into());
+            out.put_bool(flag);
         }
         out.put_u32(self.live_voters);
     }
@@ -36,9 +36,9 @@ impl HealthReport {
         Some(Self {
             applied: Index(from.u64()?),
             sync_time: Duration::from_millis(from.u32()?.into()),
-            is_disk_full: from.u8()? == 1,
-            has_backlog: from.u8()? == 1,
-            has_ended: from.u8()? == 1,
+            is_disk_full: from.bool()?,
+            has_backlog: from.bool()?,
+            has_ended: from.bool()?,
             live_voters: from.u32()?,
         })
     }

@@ -38,7 +38,7 @@ impl Hello {
         out.put_u64(self.host.0);
         out.put_u64(self.to.0);
         self.incarnation.put(out);
-        out.put_u8(u8::from(self.is_for_snapshot));
+        out.put_bool(self.is_for_snapshot);
         let Some(time) = self.time else { return };
         out.put_u64(time);
         put_text(out, self.cluster.as_deref());
@@ -56,7 +56,7 @@ impl Hello {
             host: HostId(from.u64()?),
             to: HostId(from.u64()?),
             incarnation: Incarnation::take(from)?,
-            is_for_snapshot: from.u8()? == 1,
+            is_for_snapshot: from.bool()?,
             time: from.u64(),
             cluster: None,
             groups: Vec::new(),

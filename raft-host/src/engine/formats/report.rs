@@ -61,14 +61,14 @@ impl History {
     pub(super) fn put(&self, out: &mut impl Put) {
         out.put_u64(self.member.0);
         out.put_u64(self.commands);
-        out.put_u8(self.is_idle.into());
+        out.put_bool(self.is_idle);
         put_skipped(out, &self.skipped);
     }
 
     pub(super) fn take(from: &mut Take<'_>) -> Option<Self> {
         let member = MemberId(from.u64()?);
         let commands = from.u64()?;
-        let is_idle = from.u8()? == 1;
+        let is_idle = from.bool()?;
         Some(Self { member, commands, is_idle, skipped: take_skipped(from)? })
     }
 }
@@ -85,12 +85,12 @@ impl Report {
         out.put_u64(self.nonce);
         out.put_u32(self.machine_version);
         out.put_u64(self.applied);
-        out.put_u8(self.is_stopped.into());
-        out.put_u8(self.digest.is_some().into());
+        out.put_bool(self.is_stopped);
+        out.put_bool(self.digest.is_some());
         if let Some(Digest { entry, commands, value }) = self.digest {
             out.put_u64(entry);
             out.put_u64(commands);
-            out.put_u8(value.is_some().into());
+            out.put_bool(value.is_some());
             out.put_u128(value.unwrap_or(0));
         }
         self.history.put(out);
@@ -100,12 +100,12 @@ impl Report {
         let nonce = from.u64()?;
         let machine_version = from.u32()?;
         let applied = from.u64()?;
-        let is_stopped = from.u8()? == 1;
+        let is_stopped = from.bool()?;
         let mut digest = None;
-        if from.u8()? == 1 {
+        if from.bool()? {
             let entry = from.u64()?;
             let commands = from.u64()?;
-            let has_value = from.u8()? == 1;
+            let has_value = from.bool()?;
             digest = Some(Digest { entry, commands, value: has_value.then_some(from.u128()?) });
         }
         let history = History::take(from)?;

@@ -358,12 +358,12 @@ impl Members {
             out.put_u64(member.host.0);
             put_text(out, member.address.as_deref());
             put_folder(out, member.folder);
-            out.put_u8(u8::from(member.leaving.is_some()));
+            out.put_bool(member.leaving.is_some());
             if version >= Version::TWO {
                 out.put_u64(member.leaving.unwrap_or(0));
-                out.put_u8(u8::from(member.is_settled_voter));
-                out.put_u8(u8::from(member.may_be_replaced));
-                out.put_u8(u8::from(member.never_votes));
+                out.put_bool(member.is_settled_voter);
+                out.put_bool(member.may_be_replaced);
+                out.put_bool(member.never_votes);
                 out.put_bytes(&member.metadata);
             }
         }
@@ -376,12 +376,12 @@ impl Members {
             let host = HostId(from.u64()?);
             let mut member = Member::new(id, host, take_text(from)?);
             member.folder = take_folder(from)?;
-            member.leaving = (from.u8()? == 1).then_some(0);
+            member.leaving = from.bool()?.then_some(0);
             if version >= Version::TWO {
                 member.leaving = member.leaving.and(Some(from.u64()?));
-                member.is_settled_voter = from.u8()? == 1;
-                member.may_be_replaced = from.u8()? == 1;
-                member.never_votes = from.u8()? == 1;
+                member.is_settled_voter = from.bool()?;
+                member.may_be_replaced = from.bool()?;
+                member.never_votes = from.bool()?;
                 member.metadata = from.bytes()?.into();
             }
             members.insert(member);

@@ -19,12 +19,12 @@ pub(crate) type Outcome = Result<Vec<u8>, Vec<u8>>;
 
 pub(super) fn put_outcome(out: &mut Vec<u8>, outcome: &Outcome) {
     let (Ok(bytes) | Err(bytes)) = outcome;
-    out.put_u8(outcome.is_err().into());
+    out.put_bool(outcome.is_err());
     out.put_bytes(bytes);
 }
 
 pub(super) fn take_outcome(from: &mut Take<'_>) -> Option<Outcome> {
-    let is_rejected = from.u8()? == 1;
+    let is_rejected = from.bool()?;
     let bytes = from.bytes()?.to_vec();
     Some(if is_rejected { Err(bytes) } else { Ok(bytes) })
 }
