@@ -58,7 +58,6 @@ impl Outbox {
         self.answers.extend(results.into_iter().map(|(call, result)| (call.0, Ok(result))));
     }
 
-    #[cfg(test)]
     pub(crate) fn answers(&self) -> &[(u64, Answer)] {
         &self.answers
     }

@@ -199,6 +199,7 @@ impl Harness for Simulator {
     }
 
     fn after_turn(&mut self, host: usize) {
+        self.world.hosts[host].engine().inspect(|engine| engine.check_invariants());
         self.check_spinning(host);
         self.check_readiness(host);
         self.look_after(host);

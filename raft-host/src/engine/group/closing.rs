@@ -17,7 +17,7 @@ const HAND_OVER_ELECTION_TIMEOUTS: u32 = 2;
 
 pub(super) struct Closing {
     /// The pending close calls, each with its deadline and its eventual result.
-    waiters: Vec<(Caller, Duration, Answer)>,
+    pub(super) waiters: Vec<(Caller, Duration, Answer)>,
     /// Whether the group's data must still be deleted as part of closing the group.
     deletes: bool,
     /// The time until which a closing leader waits for another member to take over leadership.

@@ -7,6 +7,7 @@
 
 mod closing;
 mod founder;
+mod invariants;
 mod opening;
 mod pending_member;
 mod repairs;

@@ -14,7 +14,7 @@ const PERSIST_GRACE: Duration = Duration::from_millis(500);
 
 /// The application's pending call to close the host.
 pub(super) struct Closing {
-    caller: Caller,
+    pub(super) caller: Caller,
     deadline: Duration,
     /// The groups that the host waits for before it closes. In the first phase, it waits for each
     /// group that it led to get a new leader. In the second phase (`is_persisting`), it waits for

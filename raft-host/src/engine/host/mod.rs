@@ -5,6 +5,7 @@ mod balance;
 mod closing;
 mod groups;
 mod inputs;
+mod invariants;
 mod requests;
 mod space;
 mod turn;
@@ -74,6 +75,8 @@ struct Inputs {
     /// Whether a job's result has been handled since the last event loop iteration ended. The
     /// result may have created more work, so another iteration is needed.
     has_late_results: bool,
+    /// How many calls with a caller the engine has taken so far. Only the invariants need this.
+    calls: u64,
     requests: Vec<Request>,
     operations: Vec<Operation>,
 }

@@ -32,13 +32,6 @@ struct Call {
     deadline: Duration,
 }
 
-impl Call {
-    const fn new(group: u64, call: u64, deadline: Duration) -> Self {
-        let caller = if call == 0 { None } else { Some(CallId(call)) };
-        Self { group: GroupId(group), caller, deadline }
-    }
-}
-
 impl Engine {
     /// Starts the new calls in the order in which they were made.
     pub(super) fn take_requests(&mut self, env: &mut dyn Environment) {
@@ -51,7 +44,7 @@ impl Engine {
             while let Some(operation) = waiting.next_if(|it| it.requests_before <= place) {
                 self.accept_operation(operation, env);
             }
-            let call = Call::new(group, call, deadline);
+            let call = self.take_call(group, call, deadline);
             if let Err(error) = self.check_running().and_then(|()| self.on_request(call, what)) {
                 self.context.out.answer(call.caller, Err(error));
             }
@@ -62,12 +55,17 @@ impl Engine {
     }
 
     fn accept_operation(&mut self, operation: Operation, env: &mut dyn Environment) {
-        let call = Call::new(operation.group, operation.call, operation.deadline);
+        let call = self.take_call(operation.group, operation.call, operation.deadline);
         let begun =
             self.check_running().and_then(|()| self.on_operation(call, operation.kind, env));
         if let Err(error) = begun {
             self.context.out.answer(call.caller, Err(error));
         }
+    }
+
+    fn take_call(&mut self, group: u64, call: u64, deadline: Duration) -> Call {
+        self.inputs.calls += u64::from(call > 0);
+        Call { group: GroupId(group), caller: (call > 0).then_some(CallId(call)), deadline }
     }
 
     fn check_running(&self) -> Result<(), Error> {

@@ -211,6 +211,8 @@ impl Engine {
         self.groups.end_turn(&mut self.context);
         self.context.peers.flush(env);
         self.inputs.has_late_results = false;
+        #[cfg(debug_assertions)]
+        self.check_invariants();
     }
 
     fn tick(&mut self, env: &mut dyn Environment) {

@@ -6,6 +6,8 @@
 //! this member installs a snapshot, it cannot tell whether the snapshot contains a proposal. Then
 //! only commands that are safe to repeat are proposed again.
 
+mod invariants;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 

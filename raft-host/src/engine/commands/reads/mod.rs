@@ -5,6 +5,8 @@
 //! return only the applied index. A read whose index is applied is "due": it waits only for the
 //! state machine to run it.
 
+mod invariants;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 

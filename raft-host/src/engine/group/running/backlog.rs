@@ -18,7 +18,7 @@ const RESTORE_FACTOR: u64 = 8;
 pub(super) struct Backlog {
     /// The size of the unapplied entries, counting only those stored since this member started.
     /// `Context::backlog_bytes` is the sum of this field over all groups.
-    bytes: u64,
+    pub(super) bytes: u64,
     /// The commit index at the last tick.
     commit: Index,
     pub(super) has_commit_advanced: bool,

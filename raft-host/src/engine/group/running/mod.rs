@@ -21,6 +21,7 @@
 //! | `backlog` | the bound for entries that wait for the state machine |
 //! | `repairs` | upgrading the state machine, comparing states and skipping failing commands |
 //! | `after_crash` | finding out after a crash whether a command caused it |
+//! | `invariants` | what must hold after every turn |
 //! | `report` | status and events |
 //! | `calls` | calls that wait for a condition of the group, and the timeouts of all calls |
 
@@ -32,6 +33,7 @@ mod damage;
 mod deadline_timer;
 mod hand_over;
 mod health;
+mod invariants;
 mod lead;
 mod log;
 mod machine;

@@ -10,12 +10,12 @@ use crate::engine::failure::Failure;
 #[derive(Default)]
 pub(super) struct Paging {
     /// The size of the committed entries that the node has returned and that are not applied yet.
-    bytes: u64,
+    pub(super) bytes: u64,
     /// Whether the node was told to stop returning committed entries.
     is_paused: bool,
 }
 
-fn bytes_of(page: &StorageApply) -> u64 {
+pub(super) fn bytes_of(page: &StorageApply) -> u64 {
     page.entries.encoded_bytes() + (page.entries.len() * size_of::<Entry>()) as u64
 }
 

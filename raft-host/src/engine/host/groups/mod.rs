@@ -1,5 +1,7 @@
 //! The groups of a host, and which of them have work. Idle groups cost no CPU time.
 
+mod invariants;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 

@@ -1,6 +1,8 @@
 //! Executes read requests. The engine hands a batch of reads to a `Job`, which runs them on the
 //! state machine one by one.
 
+mod invariants;
+
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

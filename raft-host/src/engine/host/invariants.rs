@@ -1,0 +1,60 @@
+//! The invariants of a whole engine. Debug builds check them at the end of every turn, so that a
+//! test stops at the turn that violates one. The simulators also check them in release builds.
+//!
+//! Each part of the engine has its own checks, in a file of this name.
+
+use super::Engine;
+use crate::engine::group::{Group, Running};
+use crate::engine::ids::{CallId, mix};
+
+/// A check visits every group and pending call. A host with many more than this is checked in only
+/// some of its turns, so that a test of a large host does not take quadratic time.
+const VISITS_PER_TURN: u64 = 256;
+
+impl Engine {
+    /// For tests: checks the engine's state between two turns.
+    ///
+    /// # Panics
+    /// If an invariant is violated, which is a bug in this crate.
+    #[doc(hidden)]
+    pub fn check_invariants(&self) {
+        let visits = self.groups.len() as u64 + self.pending_calls();
+        if mix(self.context.now().as_nanos() as u64) % (visits / VISITS_PER_TURN + 1) > 0 {
+            return;
+        }
+        let groups = self.groups.ids().into_iter().filter_map(|id| self.groups.get(id));
+        let groups: Vec<&Group> = groups.collect();
+        groups.iter().for_each(|group| group.check(&self.context));
+        self.groups.check(&self.context);
+        self.check_calls(&groups);
+        self.check_bytes(&groups);
+    }
+
+    /// How many calls the engine has taken, and not yet passed a result to its environment for.
+    fn pending_calls(&self) -> u64 {
+        let metrics = &self.context.out.metrics;
+        let ended = metrics.answered + metrics.unknown + metrics.rejected + metrics.not_accepted;
+        self.inputs.calls.checked_sub(ended).expect("a call should get only one result")
+    }
+
+    /// Every pending call waits in exactly one place.
+    fn check_calls(&self, groups: &[&Group]) {
+        let waiting = groups.iter().flat_map(|group| group.callers());
+        let waiting = waiting.chain(self.closing.iter().map(|closing| closing.caller)).flatten();
+        let answered = self.context.out.answers().iter().map(|(call, _)| CallId(*call));
+        let mut calls: Vec<CallId> = waiting.chain(answered).collect();
+        calls.sort_unstable();
+        let twice = calls.windows(2).find(|pair| pair[0] == pair[1]);
+        assert_eq!(twice, None, "a call waits in two places");
+        assert_eq!(calls.len() as u64, self.pending_calls(), "the number of pending calls");
+    }
+
+    /// The host's counters of bytes are the sums of the groups' counters.
+    fn check_bytes(&self, groups: &[&Group]) {
+        let running = groups.iter().filter_map(|group| group.running());
+        let backlog: u64 = running.clone().map(Running::backlog_bytes).sum();
+        let pages: u64 = running.map(Running::page_bytes).sum();
+        assert_eq!(self.context.backlog_bytes, backlog, "the bytes that are stored, not applied");
+        assert_eq!(self.context.pages.bytes(), pages, "the bytes that are loaded to be applied");
+    }
+}
