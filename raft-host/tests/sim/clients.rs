@@ -9,6 +9,7 @@ use raftcore_host::engine::{
 use raftcore_host::testing::parts::address_text;
 use raftcore_host::{Answer, ErrorKind, Verification};
 
+use crate::exemptions::allowed;
 use crate::failure::check;
 use crate::machine::{is_rejected, read_state};
 use crate::operator::{BackupCall, Order};
@@ -311,7 +312,11 @@ impl Simulator {
                 }
             }
             Err(error) if error.reason.contains("expired") => {
-                check!(self.clients.may_sessions_expire, "sessions", "session {session}: {error}");
+                check!(
+                    allowed::may_sessions_expire(self),
+                    "sessions",
+                    "session {session}: {error}"
+                );
                 self.clients.expired.insert((group, session));
             }
             Err(_) => {}

@@ -5,6 +5,7 @@
 
 use raftcore_host::{Answer, ErrorKind};
 
+use crate::exemptions::{allowed, known_faults, margins};
 use crate::failure::check;
 use crate::plan::Feature;
 use crate::roster::place;
@@ -13,9 +14,6 @@ use crate::simulator::{Event, GROUPS, HOSTS, Simulator, seconds, trace};
 /// The number of commands that a state machine can apply per election timeout during an overload.
 /// This is three times the usual load.
 const CAPACITY: u64 = 40;
-/// The maximum number of leader changes during an episode (a long-lasting fault). Some are allowed,
-/// because slow background jobs and corrupted network data still occur and may cause an election.
-const MAX_LEADER_CHANGES: u32 = 4;
 
 /// An episode: the time span of a long-lasting fault, during which the simulator checks how the
 /// groups behave.
@@ -86,11 +84,7 @@ impl Simulator {
         if self.random.percent(75) {
             let time = timeout * self.random.pick(&[2, 5, 10, 30]) / 10;
             self.make_unwell(feature, host, time);
-            let least = match feature {
-                Feature::SlowApply => timeout,
-                Feature::SlowDisk => timeout / 2,
-                _ => u64::MAX,
-            };
+            let least = allowed::clearly_slow(&self.plan, feature);
             let episode = self.watch_after(feature, self.plan.progress_bound(), 6 * timeout);
             episode.unfit = (time >= least).then_some(host);
         } else {
@@ -116,9 +110,7 @@ impl Simulator {
         }
         let timeout = self.plan.timeout;
         let time = self.random.between(6 * timeout, 12 * timeout);
-        // Delay the overload to give all members time to catch up, because a lagging member could
-        // not catch up under that load.
-        let pause = self.plan.progress_bound() / 2;
+        let pause = allowed::pause_before_overload(&self.plan);
         let (from, until) = (self.world.now + pause, self.world.now + pause + time);
         trace!(
             self,
@@ -129,24 +121,22 @@ impl Simulator {
         );
         self.repair();
         self.world.add(pause, Event::Overload { group, until });
-        let recovery = self.plan.call_timeout() + timeout;
+        let recovery = allowed::recovery_from_overload(&self.plan);
         self.watch_after(Feature::Overload, pause + time + recovery, 6 * timeout);
     }
 
     pub(crate) fn send_burst(&mut self, group: usize, until: u64) {
         for state in &mut self.hosts[..HOSTS] {
             state.apply_time = self.plan.timeout / CAPACITY;
-            // A host whose disk has been full for a while is behind, and cannot catch up during the
-            // overload. Update its `disturbed_at` on every burst of writes, so that the checks do
-            // not count it as healthy.
-            if state.had_space_at + self.plan.timeout < self.world.now {
+            if allowed::lags_in_overload(state, &self.plan, self.world.now) {
                 state.disturbed_at = state.disturbed_at.max(self.world.now);
             }
         }
         let members = self.rosters[group].members().map(place);
         let hosts: Vec<usize> = members.filter(|&host| self.world.is_up(host)).collect();
         if let Some(host) = self.random.choose(&hosts) {
-            (0..CAPACITY / 2).for_each(|_| self.write(host, group, 0));
+            let filling = known_faults::overload_filling(&self.plan);
+            (0..CAPACITY / 2).for_each(|_| self.write(host, group, filling));
         }
         if self.world.now < until {
             self.world.add(self.plan.timeout / 8, Event::Overload { group, until });
@@ -201,15 +191,16 @@ impl Simulator {
             let Counts { answered, failed, leader, leader_changes } = counts;
             let place = format!("group {id} with {feature:?}, since {}", seconds(from));
             check!(
-                failed <= answered + 10,
+                margins::may_calls_fail(failed, answered),
                 "service",
                 "{place}: too many calls on healthy members failed: {failed} failed, {answered} \
                  were answered"
             );
             let is_kept = unfit.is_some() && leader == unfit && leader_changes == 0;
-            check!(!is_kept || answered < 10, "hand-over", "{place}: the slow host still leads");
+            let is_busy = answered >= margins::CALLS_THAT_SHOW_SLOWNESS;
+            check!(!(is_kept && is_busy), "hand-over", "{place}: the slow host still leads");
             check!(
-                leader_changes <= MAX_LEADER_CHANGES,
+                leader_changes <= margins::MAX_LEADER_CHANGES,
                 "circling",
                 "{place}: the leader has changed {leader_changes} times"
             );

@@ -4,21 +4,11 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use raftcore_host::Status;
-use raftcore_host::testing::parts::MILLIS;
 
+use crate::exemptions::margins::{FEW_ENTRIES, READY_SAMPLES, has_stale_status};
 use crate::failure::check;
 use crate::roster::place;
 use crate::simulator::{HOSTS, Simulator, seconds};
-
-/// How many earlier samples of the commit indexes the simulator keeps, besides the latest one. A
-/// member that reports itself ready must have applied what its leader had committed at the oldest
-/// sample. The samples span eight election timeouts: enough for a partitioned member to notice, and
-/// stop reporting itself ready.
-const READY_SAMPLES: usize = 16;
-/// The number of committed entries by which a ready member may lag in the readiness check (see
-/// `READY_SAMPLES`). This tolerance is needed because the last few entries can stay unapplied for a
-/// long time, until a new leader commits its first entry.
-const FEW_ENTRIES: u64 = 3;
 
 #[derive(Debug, Default)]
 pub(crate) struct Health {
@@ -40,7 +30,7 @@ impl Simulator {
         }
         health.commits.push_back(std::array::from_fn(commit));
         for (at, host) in health.stalled_at.iter_mut().zip(&self.world.hosts) {
-            if host.busy_until > self.world.now + 100 * MILLIS || host.disk_latency > MILLIS {
+            if has_stale_status(host, self.world.now) {
                 *at = host.busy_until.max(self.world.now);
             }
         }

@@ -12,13 +12,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use raftcore_host::At;
 use raftcore_host::testing::parts::{FIRST_DATE, Referee, SECONDS};
 
+use crate::exemptions::{allowed, margins};
 use crate::failure::{check, report};
-use crate::host::MAX_SKEW;
 use crate::simulator::{FOREIGN_HOSTS, GROUPS};
-
-/// A command's timestamp (`at.time`) should lie between the time of its proposal and the time of
-/// its first `apply`. The timestamp may be outside that interval by at most this much.
-const TIME_TOLERANCE: u64 = MAX_SKEW + 20 * SECONDS;
 
 /// A command in the history, with the hash of the state after it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -174,7 +170,7 @@ impl History {
         let time = self.last_time();
         let off = time - time.clamp(begun as i64, self.now.max(begun) as i64);
         let is_near =
-            off.unsigned_abs() <= TIME_TOLERANCE || off < 0 && self.may_lag || !self.has_true_time;
+            off.unsigned_abs() <= margins::TIME_TOLERANCE || allowed::may_time_be_off(self, off);
         check!(is_near, "time", "at.time is off by {} s", off / SECONDS as i64);
     }
 

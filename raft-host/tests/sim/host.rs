@@ -11,6 +11,7 @@ use raftcore_host::{Event as HostEvent, Options, Status};
 use raftcore_log::PowerLoss;
 
 use crate::clients::Call;
+use crate::exemptions::{allowed, known_faults};
 use crate::failure::{self, check};
 use crate::machine::{Databases, Machine, new_databases};
 use crate::operator::FolderState;
@@ -190,8 +191,10 @@ impl Simulator {
         }
         if let Some(error) = self.world.start(host, &options).err() {
             trace!(self, "{state} does not start: {error}");
-            let is_disk = state.may_stop || error.reason.contains("the disk is full");
-            let is_copy = state.folder.copy.is_some() || self.operator.is_racing(host);
+            let state = &self.hosts[host];
+            let is_disk = allowed::has_failing_disk(state)
+                || known_faults::is_stopped_by_full_disk(&error.reason);
+            let is_copy = allowed::may_be_refused(self, host);
             check!(is_disk || is_copy, "stopped", "{state} does not start: {error}");
             self.crash(host, Some(PowerLoss::WholeSectors));
             return;

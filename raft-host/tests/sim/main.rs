@@ -17,6 +17,7 @@
 //! | `clients`, `operator` | client and admin actions; `operator/mod.rs` drives a simulation run |
 //! | `history`, `roster`, `progress`, `rest` | checks of results, members, progress, idle groups |
 //! | `health`, `space` | checks of readiness and promotion, and of memory and disk use |
+//! | `exemptions` | every case in which a check is skipped, widened or forgiven, and why |
 //!
 //! | variable | meaning |
 //! |---|---|
@@ -28,11 +29,13 @@
 //! | `HOST_SIM_OPERATOR=wipe,remove` | Each seed enables exactly these; `none` enables none. |
 //! | `HOST_SIM_KEEP_GOING=1` | Continues after a failed seed, and prints a summary by kind. |
 //! | `HOST_SIM_IGNORE=progress,time` | Skips the checks of these kinds, where a run can continue. |
+//! | `HOST_SIM_STRICT=uncommitted` | Does not forgive these known faults: see `exemptions`. |
 //! | `HOST_SIM_TRACE=1` | Prints actions, faults and the main events; `2` prints all events. |
 
 mod clients;
 mod conditions;
 mod episodes;
+mod exemptions;
 mod failure;
 mod faults;
 mod health;
@@ -88,7 +91,7 @@ fn run(seed: u64, selection: &str) -> (u64, Result<u64, Failure>) {
 }
 
 fn describe(seed: u64, failure: &Failure) -> String {
-    let variables = ["HOST_SIM_OPERATOR", "HOST_SIM_IGNORE"].into_iter();
+    let variables = ["HOST_SIM_OPERATOR", "HOST_SIM_IGNORE", "HOST_SIM_STRICT"].into_iter();
     let set = variables.filter_map(|name| Some(format!("{name}={} ", std::env::var(name).ok()?)));
     format!(
         "seed {seed}: {}: {}\n  replay: {}HOST_SIM_SEED={seed} HOST_SIM_TRACE=1 cargo test \

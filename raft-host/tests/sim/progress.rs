@@ -4,16 +4,13 @@
 //! is the leader.
 
 use raftcore_host::MemberStatus;
-use raftcore_host::testing::parts::{MILLIS, address_text};
+use raftcore_host::testing::parts::address_text;
 
 use crate::clients::Access;
+use crate::exemptions::{allowed, margins};
 use crate::failure::check;
-use crate::plan::Feature;
 use crate::roster::place;
 use crate::simulator::{Event, GROUPS, HOSTS, Simulator, seconds};
-
-/// About the number of entries that the clients write in two election timeouts.
-const MANY_ENTRIES: u64 = 25;
 
 #[derive(Debug, Default)]
 pub(crate) struct Progress {
@@ -28,9 +25,7 @@ pub(crate) struct Progress {
     pub(crate) served_since: [Option<u64>; HOSTS],
     /// By host: when the host last followed a working leader.
     last_led: [u64; HOSTS],
-    /// The last time at which the leader's disk was nearly full. Such a leader keeps no log entries
-    /// for a lagging member, so calls on that member may fail. The check that each individual host
-    /// answers calls therefore starts no earlier than this time.
+    /// The last time at which `allowed::leader_lacks_room` held.
     leader_lacked_room: u64,
 }
 
@@ -77,11 +72,7 @@ impl Simulator {
     /// Whether a host has a full or slow disk, a slow state machine, or a network latency that is
     /// too high for the election timeout.
     pub(crate) fn is_degraded(&self, host: usize) -> bool {
-        let state = &self.hosts[host];
-        state.is_disk_limited
-            || self.applies_slowly(host)
-            || self.world.hosts[host].disk_latency > MILLIS
-            || state.link_latency > self.plan.timeout / 20
+        allowed::is_unwell(self, host) || margins::has_slow_link(&self.hosts[host], &self.plan)
     }
 
     /// Whether bytes pass in both directions between two hosts, and at least one of them can dial
@@ -108,12 +99,8 @@ impl Simulator {
             member.is_voter || own == Some(member.member)
         };
         let members = roster.members().filter(|member| !roster.is_lost(member)).filter(has_joined);
-        let takes_part = |&host: &usize| {
-            self.is_healthy(host)
-                && !self.hosts[host].is_closed[group]
-                && self.stop_reason(host, group).is_none()
-                && self.hosts[host].folder.copy.is_none()
-        };
+        let takes_part =
+            |&host: &usize| self.is_healthy(host) && !allowed::takes_no_part(self, host, group);
         members.map(place).filter(takes_part).fold(0, |set, host| set | 1 << host)
     }
 
@@ -155,11 +142,11 @@ impl Simulator {
         for (host, since) in progress.served_since.iter_mut().enumerate() {
             update(since, is_whole && members >> host & 1 == 1);
         }
-        if self.leader(group).is_some_and(|leader| self.hosts[leader].is_disk_limited) {
+        if allowed::leader_lacks_room(self, group) {
             self.progress[group].leader_lacked_room = now;
         }
         for host in 0..HOSTS {
-            if self.works_off_slow_calls(host, group) {
+            if allowed::works_off_slow_calls(self, host, group) {
                 self.progress[group].served_since[host] = None;
             }
             self.check_leader(host, group);
@@ -174,25 +161,6 @@ impl Simulator {
         }
     }
 
-    /// Whether a member has fallen behind because its state machine is slow. Client calls on that
-    /// member may then time out.
-    fn works_off_slow_calls(&self, host: usize, group: usize) -> bool {
-        // With small disks, the leader has no room to retain the entries that a slow member is
-        // missing. The member's commit index can then be far behind the leader's. So measure the
-        // member's lag against the leader's commit index.
-        let holder = self.leader(group).filter(|_| self.plan.has(Feature::SmallVolume));
-        let commit = self.hosts[holder.unwrap_or(host)].status(group).map_or(0, |it| it.commit);
-        let applied = self.hosts[host].status(group).map_or(commit, |it| it.applied);
-        let waiting = commit.saturating_sub(applied);
-        self.has_faults && self.plan.has(Feature::SlowMachines) && waiting > MANY_ENTRIES
-    }
-
-    /// The time within which a call must succeed. It is doubled on slow links, where about every
-    /// second election ends in a split vote.
-    fn patience(&self) -> u64 {
-        self.plan.progress_bound() * if self.plan.has(Feature::SlowLinks) { 2 } else { 1 }
-    }
-
     /// Checks that every healthy member has contact with a leader, even while there are no calls.
     fn check_leader(&mut self, host: usize, group: usize) {
         if self.is_led(host, group) {
@@ -202,7 +170,7 @@ impl Simulator {
         let since =
             progress.served_since[host].unwrap_or(self.world.now).max(progress.last_led[host]);
         check!(
-            self.world.now <= since + self.patience(),
+            self.world.now <= since + margins::patience(&self.plan),
             "leader",
             "group {}: host {} has no working leader since {}",
             group + 1,
@@ -219,7 +187,7 @@ impl Simulator {
             let successes = &self.progress[group].last_success;
             let last = hosts_in(callers).map(|host| successes[host][access as usize]);
             let last = last.fold(since, u64::max);
-            let bound = self.patience();
+            let bound = margins::patience(&self.plan);
             // `last` is the latest success on any calling host. A host has failed if more than
             // `bound` has passed since its first call after `last`, and if a further call, begun
             // over half of `bound` later, has timed out too. The check fails only if all healthy

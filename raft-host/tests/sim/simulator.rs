@@ -6,6 +6,7 @@ use raftcore_host::{Answer, Event as HostEvent, Metrics, Status};
 
 use crate::clients::Clients;
 use crate::episodes::Episode;
+use crate::exemptions::allowed;
 use crate::failure::{self, check};
 use crate::health::Health;
 use crate::history::Histories;
@@ -189,10 +190,7 @@ impl Harness for Simulator {
     fn on_publish(&mut self, host: usize, metrics: &Metrics) {
         let state = &mut self.hosts[host];
         state.statuses.clone_from(&metrics.groups);
-        // Record the log's memory use only while the disk has space, because the log's memory limit
-        // does not hold on a full disk. Data that cannot be written stays in memory, and only the
-        // leader's flow control limits how much.
-        if !metrics.is_space_short {
+        if !allowed::keeps_unwritten_entries(metrics) {
             state.bytes_in_memory = metrics.log.bytes_in_memory;
             state.had_space_at = self.world.now;
         }

@@ -11,6 +11,7 @@ use raftcore_host::{BackupInfo, StateMachine, backup_stored_snapshot, check_back
 use raftcore_log::{Folder, SimDisk};
 
 use crate::clients::Call;
+use crate::exemptions::allowed;
 use crate::failure::check;
 use crate::history::Start;
 use crate::machine::{Machine, read_state};
@@ -74,7 +75,11 @@ impl Simulator {
                     match slot.write(&mut bytes) {
                         Ok(index) => self.keep_backup(call, bytes, index),
                         Err(error) => {
-                            check!(self.hosts[host].may_stop, "backup", "{error}");
+                            check!(
+                                allowed::has_failing_disk(&self.hosts[host]),
+                                "backup",
+                                "{error}"
+                            );
                         }
                     }
                     continue;

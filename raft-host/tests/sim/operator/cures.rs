@@ -4,6 +4,7 @@
 use raftcore_host::testing::parts::Harness;
 use raftcore_log::PowerLoss;
 
+use crate::exemptions::{allowed, known_faults};
 use crate::failure::check;
 use crate::roster::{list, place};
 use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, trace};
@@ -22,6 +23,17 @@ impl Simulator {
         of_host
             .or(of_open)
             .or_else(|| state.status(group)?.stopped.as_deref().filter(|_| !state.is_closed[group]))
+    }
+
+    /// Whether the host's application has the group open, and the group has not stopped.
+    pub(crate) fn runs(&self, host: usize, group: usize) -> bool {
+        !self.hosts[host].is_closed[group] && self.stop_reason(host, group).is_none()
+    }
+
+    /// Whether a host's stop message mentions its state machine or database. A host stops with such
+    /// a message if its database holds the state of another member.
+    pub(crate) fn is_about_database(reason: &str) -> bool {
+        reason.contains("state machine") || reason.contains("database")
     }
 
     /// Records the events and call results from the last iteration of a host's event loop.
@@ -72,7 +84,9 @@ impl Simulator {
     fn check_own_history(&mut self, host: usize, group: usize) {
         let is_refused = self.engine_stop(host).is_some_and(|reason| reason.contains("older copy"));
         let state = &mut self.hosts[host];
-        state.folder.was_refused |= is_refused && !state.may_stop && !state.is_disk_limited;
+        state.folder.was_refused |= is_refused
+            && !allowed::has_failing_disk(state)
+            && !allowed::cannot_record_refusal(state);
         let Some(status) = state.status(group) else { return };
         let (member, (left, is_outside)) = (status.member, state.folder.left[group]);
         match &status.stopped {
@@ -82,12 +96,10 @@ impl Simulator {
             None if member == 0 => state.folder.left[group].1 = left != 0,
             None => {
                 check!(member != left || !is_outside, "membership", "{state} is {left} again");
-                // A host that has lost a member's data must not act as that member again. The
-                // exception is a host that runs on an old copy of its data folder. Such a host
-                // cannot know that data is missing until its peers refuse it.
+                // A host that has lost a member's data must not act as that member again.
                 let has_forgotten = state.folder.forgotten[group].contains(&member);
                 check!(
-                    !has_forgotten || state.folder.copy.is_some(),
+                    !has_forgotten || allowed::cannot_know_its_loss(state),
                     "forgotten",
                     "{state} is member {member} of group {} again, although it has lost that \
                      member's votes and entries",
@@ -119,22 +131,15 @@ impl Simulator {
     fn check_stop(&mut self, host: usize, group: usize) {
         let Some(reason) = self.stop_reason(host, group) else { return };
         let state = &self.hosts[host];
-        if state.may_stop || reason.contains("the disk is full") {
+        if allowed::has_failing_disk(state) || known_faults::is_stopped_by_full_disk(reason) {
             self.crash(host, state.may_stop.then_some(PowerLoss::WholeSectors));
             return;
         }
-        if self.is_stopped_by_program(host, reason) {
+        if allowed::is_stopped_by_program(self, host, reason) {
             return;
         }
-        let is_whole_host = self.engine_stop(host).is_some();
-        let may_refuse = &state.folder.may_refuse;
-        let is_mistake = may_refuse[group] || is_whole_host && may_refuse.contains(&true);
-        // A removed host is expected to stop. Its error mentions either the removal or the state
-        // machine's database: a host that is added again cannot reuse the database from before its
-        // removal.
-        let is_removal = host < HOSTS
-            && self.rosters[group].may_have_left(host)
-            && (reason.contains("remov") || state.databases.is_some() && is_about_database(reason));
+        let is_mistake = allowed::is_stopped_by_operator(self, host, group);
+        let is_removal = allowed::is_removed(self, host, group, reason);
         let is_expected = (is_mistake || is_removal) && !reason.contains("panicked");
         check!(
             is_expected,
@@ -184,7 +189,7 @@ impl Simulator {
             return;
         }
         for &group in &stopped {
-            let is_foreign = self.stop_reason(host, group).is_some_and(is_about_database);
+            let is_foreign = self.stop_reason(host, group).is_some_and(Self::is_about_database);
             if let Some(databases) = self.hosts[host].databases.as_mut().filter(|_| is_foreign) {
                 trace!(self, "operator: empties database {} of host {}", group + 1, host + 1);
                 databases[group] = Default::default();
@@ -253,10 +258,4 @@ impl Simulator {
         };
         all.filter_map(problem).min().map(|(_, text)| text)
     }
-}
-
-/// Whether a host's stop message mentions its state machine or database. A host stops with such a
-/// message if its database holds the state of another member.
-fn is_about_database(reason: &str) -> bool {
-    reason.contains("state machine") || reason.contains("database")
 }

@@ -6,11 +6,11 @@ use raftcore_host::{Answer, ErrorKind};
 use raftcore_log::PowerLoss;
 
 use crate::clients::{Call, add_request, remove_request};
-use crate::conditions::MAX_LATENESS;
+use crate::exemptions::margins;
 use crate::failure::check;
 use crate::plan::Feature;
 use crate::roster::place;
-use crate::simulator::{CLONE, Event, HOSTS, Simulator, trace};
+use crate::simulator::{Event, HOSTS, Simulator, trace};
 
 /// An address at which no host listens.
 const NOWHERE: u64 = 99;
@@ -172,10 +172,7 @@ impl Simulator {
     }
 
     fn remove_at(&mut self, at: usize, group: usize, host: usize, then: Then) {
-        // The simulator checks that each pair of removals from `remove_two` completes in order. If
-        // a removal of this host is already pending, it may be the second of such a pair.
-        // Requesting it again could make it complete before the first, so cancel all order checks.
-        if self.rosters[group].leaving[host] > 0 {
+        if margins::is_removed_twice(self, host, group) {
             self.operator.first_removals.clear();
         }
         self.rosters[group].leaving[host] += 1;
@@ -228,7 +225,7 @@ impl Simulator {
         // prevent that only if it had time to notice which hosts are off. So count only hosts that
         // went off well before the last successful write, when a leader was certainly working.
         let last_write = self.progress[group].last_success.iter().map(|times| times[0]).max();
-        let notice = self.plan.call_timeout() + self.plan.timeout + MAX_LATENESS;
+        let notice = margins::time_to_notice_loss(&self.plan);
         let is_off = |&host: &usize| {
             self.hosts[host].is_off && Some(self.hosts[host].off_since + notice) < last_write
         };
@@ -364,12 +361,8 @@ impl Simulator {
     /// `add_member` has returned on `at`. Skips the check if another call may have changed the
     /// address.
     fn check_address(&self, at: usize, group: usize, host: usize, address: u64) {
-        let is_alone = self.operator.last_wrong_address + 3 * self.plan.call_timeout()
-            < self.world.now
-            && address == self.world.hosts[host].address
-            && !self.plan.has(Feature::Move)
-            && self.world.hosts[CLONE].life == 0
-            && !self.rosters[group].may_have_left(host);
+        let is_alone = address == self.world.hosts[host].address
+            && !margins::may_address_change(self, host, group);
         let members = self.hosts[at].status(group).into_iter().flat_map(|status| &status.members);
         if let Some(member) = members.filter(|_| is_alone).rfind(|member| place(member) == host) {
             let shown = &member.address;

@@ -23,6 +23,7 @@ use raftcore_host::testing::parts::{Harness, MILLIS, SECONDS};
 pub(crate) use self::backups::BackupCall;
 pub(crate) use self::folders::FolderState;
 pub(crate) use self::members::Order;
+pub(crate) use self::programs::NEWEST_PROGRAM;
 use crate::clients::Call;
 use crate::conditions::MAX_LATENESS;
 use crate::failure::check;
@@ -62,7 +63,7 @@ pub(crate) struct Operator {
     /// The host that the operator's last action targeted.
     last_host: usize,
     /// When `add_member` was last called with a wrong address.
-    last_wrong_address: u64,
+    pub(crate) last_wrong_address: u64,
     last_clock_change: u64,
     /// The operator sometimes requests two removals at once, and checks that they complete in
     /// order. This set holds the request time of each such pair until the pair's first removal

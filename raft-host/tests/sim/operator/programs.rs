@@ -9,17 +9,17 @@ use crate::plan::Feature;
 use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
 
 /// The state machine version that the newest release of the simulated application supports.
-const NEWEST: u32 = 3;
+pub(crate) const NEWEST_PROGRAM: u32 = 3;
 
 impl Simulator {
     /// Restarts hosts with another version of the application, possibly one that is too old for the
     /// group, or requests an upgrade of the group's version.
     pub(super) fn upgrade(&mut self, group: usize, host: usize) {
-        let version = self.random.between(1, u64::from(NEWEST) + 1) as u32;
+        let version = self.random.between(1, u64::from(NEWEST_PROGRAM) + 1) as u32;
         match self.random.next() % 6 {
             0 => self.start_program(host, version),
             1 | 2 => {
-                let newer = (self.hosts[host].program + 1).min(NEWEST);
+                let newer = (self.hosts[host].program + 1).min(NEWEST_PROGRAM);
                 (0..HOSTS).for_each(|host| self.start_program(host, newer));
                 self.later(8, move |this| this.ask_for_upgrade(group, host));
             }
@@ -77,15 +77,6 @@ impl Simulator {
         }
     }
 
-    /// Whether a host's stop message, `reason`, is an expected result of the simulated application.
-    /// There are two such cases: the application's version is too old, or a command was made to
-    /// fail on purpose.
-    pub(super) fn is_stopped_by_program(&self, host: usize, reason: &str) -> bool {
-        reason.contains("too old") && self.hosts[host].program < NEWEST
-            || self.plan.has(Feature::FailingCommand)
-                && (reason.contains("on purpose") || reason.contains("is skipped now"))
-    }
-
     /// Repairs a host whose state machine has stopped. If the host's application is too old,
     /// restarts the host with the newest version. Otherwise calls `skip_command` for each failed
     /// command. Returns whether a repair was started; if so, the host must keep running.
@@ -93,7 +84,7 @@ impl Simulator {
         let mut is_skipping = false;
         for group in 0..GROUPS {
             if self.stop_reason(host, group).is_some_and(|reason| reason.contains("too old")) {
-                self.start_program(host, NEWEST);
+                self.start_program(host, NEWEST_PROGRAM);
                 return true;
             }
             let status = self.hosts[host].status(group);

@@ -17,6 +17,7 @@ use raftcore_log::{Disk, Folder, PowerLoss, inspect_disk};
 
 use super::disasters::Survivors;
 use super::limits::keeps_majority;
+use crate::exemptions::allowed;
 use crate::failure::{check, report};
 use crate::health::Health;
 use crate::progress::hosts_in;
@@ -172,7 +173,7 @@ impl Simulator {
         }
         hosts_in(survivors.hosts & !members).for_each(|host| self.note_leaving(host, group));
         let last = hosts_in(members).map(|host| self.last_entry(host, group)).max();
-        if !before.has_majority {
+        if allowed::may_lose_commands(before.has_majority) {
             self.allow_loss(group, before.commands);
         }
         match (recovered, last) {
@@ -196,7 +197,8 @@ impl Simulator {
                 self.forget_statuses(group);
             }
             (None, None) => {
-                let is_excused = !before.has_majority && !before.has_member;
+                let is_excused =
+                    allowed::may_stay_unrecovered(before.has_majority, before.has_member);
                 check!(
                     is_excused,
                     "recovery",
@@ -261,7 +263,7 @@ impl Simulator {
             .list()
             .expect("the disk should have power")
             .iter()
-            .filter(|name| name.contains('/'))
+            .filter(|name| allowed::is_set_aside(name))
         {
             disk.remove(name).and_then(|()| disk.sync()).expect("the disk should have power");
         }

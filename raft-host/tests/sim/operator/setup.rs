@@ -4,6 +4,7 @@
 use raftcore_host::testing::parts::{Harness, SECONDS, address_text};
 use raftcore_log::SimDisk;
 
+use crate::exemptions::allowed;
 use crate::failure::check;
 use crate::plan::Feature;
 use crate::roster::place;
@@ -163,11 +164,7 @@ impl Simulator {
     pub(super) fn return_address(&mut self, host: usize) {
         for group in 0..GROUPS {
             let answers = self.histories.of(FOREIGN_HOSTS.start, group).answers;
-            // The second cluster must have answered calls, unless the host that borrowed the
-            // address has stopped. Such a stop is correct if the clusters have no names to tell
-            // them apart. The first cluster keeps dialing the address, so the host must assume that
-            // it may be a member of that cluster that has lost its disk.
-            let is_refused = self.stop_reason(FOREIGN_HOSTS.start, group).is_some();
+            let is_refused = allowed::is_mistaken_for_member(self, FOREIGN_HOSTS.start, group);
             check!(
                 answers > 20 || is_refused,
                 "second-cluster",

@@ -1,0 +1,445 @@
+//! Every case in which the simulator skips, widens or forgives a check. What the simulated operator
+//! never does is in `operator/limits.rs`.
+//!
+//! | module | an exemption belongs there if | its comment has |
+//! |---|---|---|
+//! | [`allowed`] | the guide allows the behaviour | the page and its sentence, which a test compares |
+//! | [`margins`] | the simulator cannot tell what is right | what it cannot see |
+//! | [`known_faults`] | the engine is at fault | a run that fails without the exemption |
+
+/// Behaviour that the guide (`docs/src`) allows.
+pub(crate) mod allowed {
+    use raftcore_host::testing::parts::MILLIS;
+    use raftcore_host::{Metrics, Status};
+
+    use crate::history::History;
+    use crate::host::{HostState, SEGMENT_BYTES};
+    use crate::operator::NEWEST_PROGRAM;
+    use crate::plan::{Feature, Plan};
+    use crate::simulator::{GROUPS, HOSTS, Simulator};
+
+    // ---- Progress
+
+    /// A host with a full or slow disk or a slow state machine need not serve calls.
+    ///
+    /// > host-guarantees.md: A majority of healthy voters serves calls, whatever the other members
+    /// > do.
+    pub(crate) fn is_unwell(sim: &Simulator, host: usize) -> bool {
+        sim.hosts[host].is_disk_limited
+            || sim.applies_slowly(host)
+            || sim.world.hosts[host].disk_latency > MILLIS
+    }
+
+    /// A member that is closed, has stopped, or runs on an old copy need not serve calls.
+    ///
+    /// > host-guarantees.md: group not opened | Not ready.
+    /// > host-guarantees.md: An old copy of a folder is put back. | The host stops
+    pub(crate) fn takes_no_part(sim: &Simulator, host: usize, group: usize) -> bool {
+        !sim.runs(host, group) || sim.hosts[host].folder.copy.is_some()
+    }
+
+    /// A member that has fallen behind through slow calls need not serve calls.
+    ///
+    /// > host-guarantees.md: slow or hung state machine | Not ready after 1; its own calls may time
+    /// > out.
+    pub(crate) fn works_off_slow_calls(sim: &Simulator, host: usize, group: usize) -> bool {
+        // About the number of entries that the clients write in two election timeouts.
+        const MANY_ENTRIES: u64 = 25;
+        // With small disks, the leader has no room to retain the entries that a slow member is
+        // missing. The member's commit index can then be far behind the leader's. So measure the
+        // member's lag against the leader's commit index.
+        let holder = sim.leader(group).filter(|_| sim.plan.has(Feature::SmallVolume));
+        let commit = sim.hosts[holder.unwrap_or(host)].status(group).map_or(0, |it| it.commit);
+        let applied = sim.hosts[host].status(group).map_or(commit, |it| it.applied);
+        let waiting = commit.saturating_sub(applied);
+        sim.has_faults && sim.plan.has(Feature::SlowMachines) && waiting > MANY_ENTRIES
+    }
+
+    /// While the leader's disk is nearly full, a majority must serve calls, but not each member.
+    ///
+    /// > host-guarantees.md: A leader that is short of disk space keeps no entries for lagging
+    /// > members, which may then receive snapshots repeatedly.
+    pub(crate) fn leader_lacks_room(sim: &Simulator, group: usize) -> bool {
+        sim.leader(group).is_some_and(|leader| sim.hosts[leader].is_disk_limited)
+    }
+
+    // ---- Episodes
+
+    /// A leader may keep leading if each command or disk operation takes less than this time.
+    ///
+    /// > host-guarantees.md: A leader transfers leadership only to a clearly healthier voter
+    pub(crate) const fn clearly_slow(plan: &Plan, feature: Feature) -> u64 {
+        match feature {
+            Feature::SlowApply => plan.timeout,
+            Feature::SlowDisk => plan.timeout / 2,
+            _ => u64::MAX,
+        }
+    }
+
+    /// The time that the members get to catch up before an overload.
+    ///
+    /// > host-guarantees.md: A lagging member catches up only when it applies faster than commands
+    /// > arrive.
+    pub(crate) const fn pause_before_overload(plan: &Plan) -> u64 {
+        plan.progress_bound() / 2
+    }
+
+    /// A host whose disk has been full for a while is behind, and is unwell during an overload.
+    ///
+    /// > host-guarantees.md: A lagging member catches up only when it applies faster than commands
+    /// > arrive.
+    pub(crate) const fn lags_in_overload(state: &HostState, plan: &Plan, now: u64) -> bool {
+        state.had_space_at + plan.timeout < now
+    }
+
+    /// Calls may fail during an overload, and for this long after it.
+    ///
+    /// > host-guarantees.md: A queued command fails with `NotAccepted` at its timeout.
+    pub(crate) const fn recovery_from_overload(plan: &Plan) -> u64 {
+        plan.call_timeout() + plan.timeout
+    }
+
+    // ---- Memory and disk space
+
+    /// The log's memory is not checked while the disk is full.
+    ///
+    /// > log-format.md: If the reserve cannot hold a batch, the sync fails. Nothing is lost, and
+    /// > the sync can be repeated.
+    pub(crate) const fn keeps_unwritten_entries(metrics: &Metrics) -> bool {
+        metrics.is_space_short
+    }
+
+    /// A disk may stay full while its host is unwell, or has a group that does not run.
+    ///
+    /// > deployment.md: A closed, stopped or hung group takes no snapshots: add its log to S.
+    pub(crate) fn takes_no_snapshots(sim: &Simulator, host: usize) -> bool {
+        !sim.is_healthy(host) || !(0..GROUPS).all(|group| sim.runs(host, group))
+    }
+
+    /// The disk space for a backlog, and for the entries that are kept for a lagging member.
+    ///
+    /// > deployment.md: maximum that the host uses, without backlogs
+    /// > host-options.md: The leader keeps the entries after that snapshot until the member has
+    /// > them
+    pub(crate) const BACKLOG_BYTES: u64 = 4 * SEGMENT_BYTES;
+
+    /// The disk space for the commands in flight, which come on top of a backlog. Each host may
+    /// have a window of commands in flight, possibly all in one entry. The status counts only
+    /// entries, so this assumes a window in each unapplied entry, for at most `HOSTS` entries. The
+    /// log may take twice the space of its live data.
+    ///
+    /// > host-guarantees.md: After a start or a sudden slowdown, each host may append 128 commands,
+    /// > or eight times the number that it had in flight if that is more.
+    pub(crate) fn bytes_in_flight(state: &HostState, plan: &Plan) -> u64 {
+        const WINDOW: u64 = 64;
+        const UNPADDED_BYTES: u64 = 80;
+        let waiting = |it: &Status| it.last.saturating_sub(it.applied).min(HOSTS as u64) * WINDOW;
+        let entry_bytes = UNPADDED_BYTES + plan.command_filling() as u64;
+        2 * entry_bytes * state.statuses.iter().map(waiting).sum::<u64>()
+    }
+
+    /// A file of the copy that a recovery sets aside does not count as used space.
+    ///
+    /// > lost-quorum.md: The copy is never deleted automatically
+    pub(crate) fn is_set_aside(name: &str) -> bool {
+        name.contains('/')
+    }
+
+    // ---- Results
+
+    /// `at.time` may differ from the true time, by `off`, after clocks were wrong.
+    ///
+    /// > host-guarantees.md: A majority of the voters must have correct clocks. Otherwise `at.time`
+    /// > is merely monotonic. After a restart it may lag until such a majority is connected.
+    pub(crate) const fn may_time_be_off(history: &History, off: i64) -> bool {
+        !history.has_true_time || off < 0 && history.may_lag
+    }
+
+    /// A recovery may lose the commands and sessions of a group that has lost its majority.
+    ///
+    /// > lost-quorum.md: Acknowledged entries that the survivor lacks are lost.
+    pub(crate) const fn may_lose_commands(has_majority: bool) -> bool {
+        !has_majority
+    }
+
+    /// A recovery may leave out a group that has no intact voter with a log.
+    ///
+    /// > lost-quorum.md: If no survivor can continue a group, the recovery reports and skips that
+    /// > group
+    pub(crate) const fn may_stay_unrecovered(has_majority: bool, has_member: bool) -> bool {
+        !has_majority && !has_member
+    }
+
+    /// Sessions may expire once the clients have opened too many.
+    ///
+    /// > host-options.md: sessions of a group | 10,000
+    pub(crate) const fn may_sessions_expire(sim: &Simulator) -> bool {
+        sim.clients.may_sessions_expire
+    }
+
+    /// A host on an old copy may act as a member whose data it lacks. It may serve calls only if no
+    /// other host knows better.
+    ///
+    /// > host-guarantees.md: Only a host that has seen a later state of a folder detects an old
+    /// > copy.
+    pub(crate) const fn cannot_know_its_loss(state: &HostState) -> bool {
+        state.folder.copy.is_some()
+    }
+
+    // ---- Stops
+
+    /// A host with a failing disk may stop, fail to start, fail a backup, and forget a refusal.
+    ///
+    /// > host-monitoring.md: A write or sync fails. | It stops all groups and closes its
+    /// > connections.
+    pub(crate) const fn has_failing_disk(state: &HostState) -> bool {
+        state.may_stop
+    }
+
+    /// A host with a full disk may forget that it was refused as an old copy.
+    ///
+    /// > log-format.md: If the reserve cannot hold a batch, the sync fails.
+    pub(crate) const fn cannot_record_refusal(state: &HostState) -> bool {
+        state.is_disk_limited
+    }
+
+    /// A host on an old copy, or one that races with its clone, may fail to start.
+    ///
+    /// > host-guarantees.md: The host stops, also after a restart.
+    /// > host-guarantees.md: The other stops; at worst both do.
+    pub(crate) fn may_be_refused(sim: &Simulator, host: usize) -> bool {
+        sim.hosts[host].folder.copy.is_some() || sim.operator.is_racing(host)
+    }
+
+    /// A group may stop on a host whose folder, database or `members` the operator has changed,
+    /// until it next serves a call there. So may an empty founder of a restored or second cluster.
+    ///
+    /// > host-members.md: A founder's own status shows the group as stopped
+    /// > host-guarantees.md: An old copy of a folder is put back. | The host stops
+    /// > host-guarantees.md: Founders have different `members`. | They warn, and the group does not
+    /// > start.
+    /// > host-durable.md: is ahead of the folder's log | The group does not open.
+    pub(crate) fn is_stopped_by_operator(sim: &Simulator, host: usize, group: usize) -> bool {
+        let may_refuse = &sim.hosts[host].folder.may_refuse;
+        may_refuse[group] || sim.engine_stop(host).is_some() && may_refuse.contains(&true)
+    }
+
+    /// A removed member stops. So does one that is added again with its old database.
+    ///
+    /// > host-groups.md: A group that this host was removed from opens as stopped.
+    /// > host-durable.md: belongs to another folder or member | The group does not start.
+    pub(crate) fn is_removed(sim: &Simulator, host: usize, group: usize, reason: &str) -> bool {
+        let has_database = sim.hosts[host].databases.is_some();
+        host < HOSTS
+            && sim.rosters[group].may_have_left(host)
+            && (reason.contains("remov") || has_database && Simulator::is_about_database(reason))
+    }
+
+    /// A member stops if its program is too old, or at the command that fails on purpose.
+    ///
+    /// > troubleshooting.md: Program too old | Event `Stopped`, about the state machine's version.
+    /// > host-repairs.md: A member stops when `apply` or `on_deadline` fails, and again after each
+    /// > restart
+    pub(crate) fn is_stopped_by_program(sim: &Simulator, host: usize, reason: &str) -> bool {
+        reason.contains("too old") && sim.hosts[host].program < NEWEST_PROGRAM
+            || sim.plan.has(Feature::FailingCommand)
+                && (reason.contains("on purpose") || reason.contains("is skipped now"))
+    }
+
+    /// A second cluster need not answer calls if its founder at the borrowed address has stopped.
+    ///
+    /// > host-guarantees.md: a new founder does not start if an older cluster with the same host id
+    /// > dials it: it assumes that it has lost its disk.
+    pub(crate) fn is_mistaken_for_member(sim: &Simulator, founder: usize, group: usize) -> bool {
+        sim.stop_reason(founder, group).is_some()
+    }
+}
+
+/// Cases in which the simulator cannot tell what is right: it samples the hosts, draws delays at
+/// random, or runs the engine without the rest of a host.
+pub(crate) mod margins {
+    use raftcore_host::testing::parts::{MILLIS, SECONDS, SimHost};
+
+    use crate::conditions::MAX_LATENESS;
+    use crate::host::{HostState, MAX_SKEW, MEMORY_BYTES};
+    use crate::plan::{Feature, Plan};
+    use crate::simulator::{CLONE, Simulator};
+
+    /// The time within which a call must succeed. The guide names no time for an election. On slow
+    /// links about every second one ends in a split vote, so the time is doubled.
+    pub(crate) fn patience(plan: &Plan) -> u64 {
+        plan.progress_bound() * if plan.has(Feature::SlowLinks) { 2 } else { 1 }
+    }
+
+    /// A host whose latency is too high for the election timeout counts as cut off.
+    pub(crate) const fn has_slow_link(state: &HostState, plan: &Plan) -> bool {
+        state.link_latency > plan.timeout / 20
+    }
+
+    /// The leader changes in an episode. Slow jobs and corrupted bytes still occur, and the
+    /// simulator cannot tell which election they have caused.
+    pub(crate) const MAX_LEADER_CHANGES: u32 = 4;
+
+    /// A leader is not known to be slow if its group has answered fewer calls in an episode.
+    pub(crate) const CALLS_THAT_SHOW_SLOWNESS: u32 = 10;
+
+    /// Half of an episode's calls may fail.
+    pub(crate) const fn may_calls_fail(failed: u32, answered: u32) -> bool {
+        failed <= answered + 10
+    }
+
+    /// A ready member must have applied what its leader had committed this many samples ago. That
+    /// is eight election timeouts: enough for a partitioned member to notice.
+    pub(crate) const READY_SAMPLES: usize = 16;
+
+    /// A ready member may lack this many of those entries. It cannot learn that the last entries of
+    /// a lost leader are committed until a new leader commits its first entry.
+    pub(crate) const FEW_ENTRIES: u64 = 3;
+
+    /// The status of a paused or slow event loop is stale. A real host corrects it from its watch
+    /// thread, which the simulator does not run.
+    pub(crate) const fn has_stale_status(host: &SimHost, now: u64) -> bool {
+        host.busy_until > now + 100 * MILLIS || host.disk_latency > MILLIS
+    }
+
+    /// How far `at.time` may lie outside the time between a command's proposal and its first
+    /// `apply`. Correct clocks differ too, and clock readings arrive late.
+    pub(crate) const TIME_TOLERANCE: u64 = MAX_SKEW + 20 * SECONDS;
+
+    /// The memory that a log may use. The simulator's `memory_bytes` is far below the size of a
+    /// page of entries, so the check finds only a growth without bound.
+    pub(crate) const MAX_MEMORY_BYTES: u64 = 16 * MEMORY_BYTES;
+
+    /// How much a state may have grown since its last snapshot, which is when its size is seen.
+    pub(crate) fn unseen_growth(plan: &Plan) -> u64 {
+        if plan.has(Feature::ExpireSessions) { 512 << 10 } else { 8 << 10 }
+    }
+
+    /// How long applied entries still count as in flight. They stay on disk until the next snapshot
+    /// is stored.
+    pub(crate) const fn time_to_snapshot(plan: &Plan) -> u64 {
+        2 * plan.timeout
+    }
+
+    /// A membership change must keep the quorum only if a host was off for this long before the
+    /// last write. Until then the leader may have had its late bytes, and thought it alive.
+    pub(crate) const fn time_to_notice_loss(plan: &Plan) -> u64 {
+        plan.call_timeout() + plan.timeout + MAX_LATENESS
+    }
+
+    /// Two removals need not return in order if one of their hosts is already being removed,
+    /// because either request may complete the call.
+    pub(crate) const fn is_removed_twice(sim: &Simulator, host: usize, group: usize) -> bool {
+        sim.rosters[group].leaving[host] > 0
+    }
+
+    /// The address of an added host is not checked if another call or process may have changed it.
+    pub(crate) fn may_address_change(sim: &Simulator, host: usize, group: usize) -> bool {
+        sim.operator.last_wrong_address + 3 * sim.plan.call_timeout() >= sim.world.now
+            || sim.plan.has(Feature::Move)
+            || sim.world.hosts[CLONE].life > 0
+            || sim.rosters[group].may_have_left(host)
+    }
+}
+
+/// Faults of the engine, which no sentence of the guide should allow. `HOST_SIM_STRICT` turns these
+/// exemptions off by name. Delete each one with its fault.
+pub(crate) mod known_faults {
+    use crate::plan::Plan;
+    use crate::simulator::{GROUPS, Simulator};
+
+    fn is_forgiven(name: &str) -> bool {
+        !std::env::var("HOST_SIM_STRICT").is_ok_and(|all| all.split(',').any(|it| it == name))
+    }
+
+    /// A disk may stay full while a group without a healthy majority has uncommitted entries. The
+    /// host keeps room for a snapshot of those entries, and so refuses what their commit needs.
+    ///
+    /// `HOST_SIM_STRICT=uncommitted`; no known seed reaches this rare case.
+    pub(crate) fn has_uncommitted_entries(sim: &Simulator, host: usize) -> bool {
+        let is_stuck = |group: usize| {
+            let status = sim.hosts[host].status(group);
+            !sim.progress[group].has_majority() && status.is_some_and(|it| it.last > it.commit)
+        };
+        (0..GROUPS).any(is_stuck) && is_forgiven("uncommitted")
+    }
+
+    /// The commands of an overload have no padding. The window counts commands and not bytes, so
+    /// commands of the usual size can keep a disk of the guide's size full.
+    ///
+    /// `HOST_SIM_STRICT=tiny-commands HOST_SIM_OPERATOR=overload,small-volume HOST_SIM_SEED=5`
+    pub(crate) fn overload_filling(plan: &Plan) -> usize {
+        if is_forgiven("tiny-commands") { 0 } else { plan.command_filling() }
+    }
+
+    /// A host may fail to start, and a group may stop, because the disk is full. The guide says
+    /// only that such a host warns and is not ready.
+    ///
+    /// `HOST_SIM_STRICT=full-stop HOST_SIM_SEED=57`
+    pub(crate) fn is_stopped_by_full_disk(reason: &str) -> bool {
+        reason.contains("the disk is full") && is_forgiven("full-stop")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    /// Returns the name and the comment of each exemption in a module of this file.
+    fn exemptions_in(module: &str) -> Vec<(&'static str, Vec<&'static str>)> {
+        let start = format!("pub(crate) mod {module} {{");
+        let lines = include_str!("exemptions.rs").lines().skip_while(|line| *line != start).skip(1);
+        let (mut all, mut comment) = (Vec::new(), Vec::new());
+        for line in lines.take_while(|line| *line != "}").map(str::trim) {
+            if let Some(text) = line.strip_prefix("///") {
+                comment.push(text.trim());
+            } else if line.starts_with("pub(crate) ") {
+                all.push((line, std::mem::take(&mut comment)));
+            }
+        }
+        all
+    }
+
+    /// Removes line breaks, emphasis and the targets of links from Markdown.
+    fn plain(markdown: &str) -> String {
+        let mut parts = markdown.split("](");
+        let first = parts.next().into_iter();
+        let rest = parts.map(|part| part.split_once(')').map_or(part, |(_, after)| after));
+        let text = first.chain(rest).collect::<String>().replace(['[', '*'], "");
+        text.split_whitespace().collect::<Vec<_>>().join(" ")
+    }
+
+    /// Returns the quotations in a comment, each with its page.
+    fn quotations(comment: &[&str]) -> Vec<(String, String)> {
+        let mut all: Vec<(String, String)> = Vec::new();
+        for line in comment.iter().filter_map(|line| line.strip_prefix("> ")) {
+            match line.split_once(".md: ") {
+                Some((page, text)) => all.push((format!("{page}.md"), text.to_owned())),
+                None => {
+                    all.last_mut().expect("a quotation names its page").1 += &format!(" {line}");
+                }
+            }
+        }
+        all
+    }
+
+    #[test]
+    fn each_allowed_exemption_quotes_the_guide() {
+        let package = Path::new(env!("CARGO_MANIFEST_DIR"));
+        // Only the published crate has this file, and that crate has no guide.
+        if package.join("Cargo.toml.orig").exists() {
+            return;
+        }
+        let exemptions = exemptions_in("allowed");
+        assert!(!exemptions.is_empty());
+        for (name, comment) in exemptions {
+            let quotations = quotations(&comment);
+            assert!(!quotations.is_empty(), "`{name}` quotes no sentence of the guide");
+            for (page, text) in quotations {
+                let guide = std::fs::read_to_string(package.join("../docs/src").join(&page));
+                let guide = plain(&guide.unwrap_or_else(|error| panic!("{page}: {error}")));
+                assert!(guide.contains(&text), "`{name}`: {page} does not say {text:?}");
+            }
+        }
+    }
+}
