@@ -132,7 +132,13 @@ features! {
     LateOpen = ("late-open", 25),
     /// Adds members that stay learners.
     Learners = ("learners", 20),
+    /// The disks are large and report their free space, so the logs keep old files for reuse.
+    LargeVolume = ("large-volume", 20),
 }
+
+/// The features from this position on are drawn from a generator of their own. Add a new feature at
+/// the end: a seed that does not enable it then keeps its run.
+const FIRST_DRAWN_APART: usize = Feature::LargeVolume as usize;
 
 /// The settings of one simulation run. Times are in microseconds.
 #[derive(Clone, Debug)]
@@ -169,7 +175,10 @@ impl Plan {
             base_latency: 0,
             fault_gap: 0,
         };
+        let mut apart = Random::new(seed.rotate_left(32));
         for &(feature, name, percent) in FEATURES {
+            let random =
+                if (feature as usize) < FIRST_DRAWN_APART { &mut random } else { &mut apart };
             let is_drawn = random.between(0, 100 * thinning) < percent && names.contains(&"all");
             let is_excluded = names.iter().any(|other| other.strip_prefix('-') == Some(name));
             if (is_drawn || names.contains(&name)) && !is_excluded {
@@ -206,11 +215,11 @@ impl Plan {
         }
     }
 
-    /// The value for the host option `snapshot_bytes`, or `None` for the default. Runs with slow
-    /// state machines (`SlowApply`) set it, because the option also limits how many unapplied bytes
-    /// a slow state machine can accumulate.
+    /// The value for the host option `snapshot_bytes`, or `None` for the default. The option also
+    /// limits the backlog of a slow state machine, and the number of spare log files.
     pub(crate) fn snapshot_bytes(&self) -> Option<u64> {
-        (self.has(Feature::SlowApply) && !self.has(Feature::SmallVolume)).then_some(SEGMENT_BYTES)
+        let is_set = self.has(Feature::SlowApply) || self.has(Feature::LargeVolume);
+        (is_set && !self.has(Feature::SmallVolume)).then_some(SEGMENT_BYTES)
     }
 
     /// The number of padding bytes in each snapshot. With `BigSnapshots`, a snapshot transfer needs
@@ -225,7 +234,8 @@ impl Plan {
 
     /// The maximum number of padding bytes in a command.
     pub(crate) fn command_filling(&self) -> usize {
-        if self.has(Feature::SmallVolume) || self.has(Feature::SlowApply) { 2000 } else { 60 }
+        let with_long_commands = [Feature::SmallVolume, Feature::LargeVolume, Feature::SlowApply];
+        if with_long_commands.into_iter().any(|feature| self.has(feature)) { 2000 } else { 60 }
     }
 
     pub(crate) const fn call_timeout(&self) -> u64 {

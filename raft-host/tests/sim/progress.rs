@@ -51,6 +51,7 @@ impl Simulator {
             self.sample_health(group);
         }
         (0..HOSTS).for_each(|host| self.check_space(host));
+        self.check_spare_files();
         self.watch_episode();
         self.watch_copies();
         self.world.add(self.sample_interval(), Event::Sample);

@@ -121,7 +121,7 @@ impl Simulator {
     }
 
     /// Stops the clients, and checks that all members then rest (stop ticking), write nothing to
-    /// disk, and report themselves ready.
+    /// disk, keep no spare log files, and report themselves ready.
     pub(crate) fn check_rest(&mut self) {
         self.clients.are_gone = true;
         let is_member = |(host, group): &(usize, usize)| {
@@ -156,6 +156,10 @@ impl Simulator {
             "rest",
             "a host used its disk although all its groups are idle"
         );
+        for &(host, _) in &members {
+            let (state, files) = (&self.hosts[host], self.spare_files(host));
+            check!(files == 0, "spare-files", "idle {state} keeps {files} spare log files");
+        }
         for group in 0..GROUPS {
             let is_missed = self.histories.of(0, group).is_timer_open();
             check!(!is_missed, "timer", "the last timer of group {} never fired", group + 1);

@@ -1,10 +1,12 @@
 //! Checks a host's memory and disk usage against the disk sizing rules in the user guide.
 
+use raftcore_log::{Disk, inspect_disk};
+
 use crate::exemptions::{allowed, known_faults, margins};
 use crate::failure::check;
 use crate::host::SEGMENT_BYTES;
 use crate::plan::{Feature, Plan};
-use crate::simulator::{GROUPS, Simulator, seconds};
+use crate::simulator::{GROUPS, HOSTS, Simulator, seconds};
 
 /// The disk space for seven log files: six in use, and one that the log keeps in reserve.
 const LOG_BYTES: u64 = 7 * SEGMENT_BYTES;
@@ -30,10 +32,11 @@ impl Sizes {
         self.0.iter().map(|bytes| growth + *bytes.max(&(plan.snapshot_filling() as u64))).sum()
     }
 
-    /// The capacity of each host's disk, or `None` if it is unlimited. The capacity grows with the
+    /// The capacity of each host's disk, or `None` if it is unlimited. A small disk grows with the
     /// size of the groups' states.
     pub(crate) fn volume(&self, plan: &Plan) -> Option<u64> {
-        plan.has(Feature::SmallVolume).then(|| 3 * self.states(plan) + LOG_BYTES)
+        let small = plan.has(Feature::SmallVolume).then(|| 3 * self.states(plan) + LOG_BYTES);
+        small.or_else(|| plan.has(Feature::LargeVolume).then_some(1 << 30))
     }
 
     /// The maximum number of bytes that a host may use on a large disk. The limit assumes frequent
@@ -44,6 +47,26 @@ impl Sizes {
 }
 
 impl Simulator {
+    /// The number of old log files that a host keeps for reuse, beyond its reserve of one file.
+    pub(crate) fn spare_files(&self, host: usize) -> u64 {
+        let disk = self.world.hosts[host].disk.copy();
+        let names = disk.list().expect("a copy should have power");
+        let is_log = |name: &&String| name.starts_with('0') && name.ends_with(".log");
+        let files = names.iter().filter(is_log).count() as u64;
+        inspect_disk(&disk, false).map_or(0, |report| files.saturating_sub(report.segments + 1))
+    }
+
+    /// Checks the guide's limit on spare files: twice `snapshot_bytes` plus one file, and at most
+    /// eight. Counting them reads the whole log, so only one host is checked at each sample.
+    pub(crate) fn check_spare_files(&self) {
+        let host = (self.world.now / self.sample_interval()) as usize % HOSTS;
+        if self.plan.has(Feature::LargeVolume) && self.world.is_up(host) {
+            let most = (2 * self.options(host).snapshot_bytes / SEGMENT_BYTES + 1).min(8);
+            let (state, files) = (&self.hosts[host], self.spare_files(host));
+            check!(files <= most, "spare-files", "{state} keeps {files} spare log files");
+        }
+    }
+
     /// Checks that a host's log stays within its size limits, however slowly the host applies
     /// entries. Also checks that a small disk does not stay full.
     pub(crate) fn check_space(&mut self, host: usize) {

@@ -276,6 +276,7 @@ impl Simulator {
             | Feature::Outage
             | Feature::ShortLog
             | Feature::SmallVolume
+            | Feature::LargeVolume
             | Feature::SlowLinks
             | Feature::BigSnapshots
             | Feature::ClusterNames
