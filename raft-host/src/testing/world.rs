@@ -153,7 +153,7 @@ impl<E> World<E> {
     }
 
     /// Starts a host that is down.
-    pub fn start(&mut self, host: usize, options: &Options) -> Result<&Engine, Error> {
+    pub fn start(&mut self, host: usize, options: &Options) -> Result<&mut Engine, Error> {
         let engine = self.open(host, self.hosts[host].disk.clone(), options)?;
         let host = &mut self.hosts[host];
         host.started = Some(self.now);

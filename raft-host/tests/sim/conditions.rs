@@ -19,6 +19,9 @@ impl Conditions for Simulator {
     }
 
     fn job_due(&mut self, host: usize, job: &Job, at: u64) -> u64 {
+        if std::mem::take(&mut self.is_job_quick) {
+            return at + 100;
+        }
         let hangs_until = if job.is_for_state_machine() { self.hosts[host].hangs_until } else { 0 };
         let is_slow = self.has_faults && self.world.random.percent(3);
         let longest = if is_slow { 4 * self.plan.timeout } else { 200 * MILLIS };
@@ -31,7 +34,10 @@ impl Conditions for Simulator {
 
     fn is_call_slow(&mut self, host: usize) -> bool {
         let may_be_slow = self.has_faults && self.plan.has(Feature::SlowMachines);
-        self.hosts[host].hangs_until > self.world.now || may_be_slow && self.world.random.percent(5)
+        let hangs = self.hosts[host].hangs_until > self.world.now;
+        let is_slow = hangs || may_be_slow && self.world.random.percent(5);
+        self.is_job_quick = !is_slow && self.may_die();
+        is_slow || self.is_job_quick
     }
 
     fn work_time(&mut self, host: usize) -> u64 {

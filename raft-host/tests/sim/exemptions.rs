@@ -246,6 +246,11 @@ pub(crate) mod allowed {
                 && (reason.contains("on purpose") || reason.contains("is skipped now"))
     }
 
+    /// This many processes in a row may end in a command before the host must blame it.
+    ///
+    /// > host-repairs.md: Start the host twice more, and kill it if it hangs.
+    pub(crate) const CRASHES_WITHOUT_BLAME: u32 = 2;
+
     /// A second cluster need not answer calls if its founder at the borrowed address has stopped.
     ///
     /// > host-guarantees.md: a new founder does not start if an older cluster with the same host id

@@ -14,7 +14,7 @@ use crate::clients::Call;
 use crate::exemptions::{allowed, known_faults};
 use crate::failure::{self, check};
 use crate::machine::{Databases, Machine, new_databases};
-use crate::operator::FolderState;
+use crate::operator::{FolderState, Process};
 use crate::plan::{Feature, Plan};
 use crate::simulator::{CLONE, Event, FOREIGN_HOSTS, GROUPS, HOSTS, Simulator, trace};
 
@@ -37,6 +37,8 @@ pub(crate) struct HostState {
     /// cluster's initial members.
     pub(crate) list: Option<Vec<(u64, u64)>>,
     pub(crate) folder: FolderState,
+    /// `None` if the host keeps no replay file.
+    pub(crate) process: Option<Arc<Process>>,
     /// The databases of the host's state machines. `None` if the state machines are in memory only.
     pub(crate) databases: Option<Databases>,
     /// The newest state machine version that the host's application supports.
@@ -98,6 +100,7 @@ impl HostState {
             id: place as u64 + 1,
             list: None,
             folder: FolderState::default(),
+            process: plan.has(Feature::CrashingCommand).then(Process::new),
             databases: random.percent(40).then(new_databases),
             program: if plan.has(Feature::OldJoiner) { 2 } else { 1 },
             is_off: place >= HOSTS,
@@ -189,7 +192,12 @@ impl Simulator {
         if !state.is_disk_limited {
             self.world.hosts[host].disk.set_capacity(self.sizes.volume(&self.plan));
         }
-        if let Some(error) = self.world.start(host, &options).err() {
+        let started = self.world.start(host, &options).map(|engine| {
+            if let Some(process) = &state.process {
+                engine.keep_replay_file(process.mount(&state.folder.remains));
+            }
+        });
+        if let Err(error) = started {
             trace!(self, "{state} does not start: {error}");
             let state = &self.hosts[host];
             let is_disk = allowed::has_failing_disk(state)
@@ -216,6 +224,7 @@ impl Simulator {
         let mut machine = Machine::new(self.histories.share(host, group), &self.plan);
         machine.database = state.databases.as_ref().map(|all| Arc::clone(&all[group]));
         (machine.can_freeze, machine.supported) = (self.random.percent(50), state.program);
+        machine.process.clone_from(&state.process);
         machine.calls = Arc::clone(&state.apply_calls);
         self.ask(host, group, Call::OpenGroup, Ask::Open(Box::new(machine.observed(state.id))));
     }
@@ -223,6 +232,7 @@ impl Simulator {
     /// Kills the process of a host. If `loss` is set, the power fails as well, and the disk loses
     /// unsynced writes.
     pub(crate) fn crash(&mut self, host: usize, loss: Option<PowerLoss>) {
+        self.keep_remains(host);
         let state = &mut self.hosts[host];
         if self.world.stop(host, loss).is_some() {
             trace!(self, "{state} {}", if loss.is_some() { "loses power" } else { "ends" });
@@ -244,13 +254,15 @@ impl Simulator {
     }
 
     /// Checks a host after an iteration of its event loop, and crashes the host if its power has
-    /// failed.
+    /// failed or a command has ended its process.
     pub(crate) fn look_after(&mut self, host: usize) {
         (0..GROUPS).for_each(|group| self.histories.of(host, group).check_agreement());
         failure::resume();
         let operations = || self.world.hosts[host].disk.operations();
         if self.hosts[host].power_fails_at.is_some_and(|at| operations() >= at) {
             self.fail_power(host);
+        } else if self.hosts[host].process.as_ref().is_some_and(|it| it.has_died()) {
+            self.bury(host);
         } else {
             self.observe(host);
         }

@@ -11,11 +11,14 @@ use raftcore_host::{ApplyError, At, Frozen, StateMachine};
 
 use crate::failure::check;
 use crate::history::{Applied, History, lock, mix};
+use crate::operator::Process;
 use crate::plan::{Feature, Plan};
 use crate::simulator::GROUPS;
 
 /// A command that makes `apply` fail on every member.
 pub(crate) const FAILING_COMMAND: u64 = u64::MAX;
+/// A command that ends the process of every member.
+pub(crate) const CRASHING_COMMAND: u64 = u64::MAX - 1;
 
 /// Whether the state machine rejects the command with this number.
 pub(crate) const fn is_rejected(command: u64) -> bool {
@@ -59,6 +62,7 @@ pub(crate) struct Machine {
     filling: usize,
     /// Counts the calls of `apply`, so that the simulator can add virtual time for each call.
     pub(crate) calls: Arc<AtomicU64>,
+    pub(crate) process: Option<Arc<Process>>,
     count: u64,
     hash: u64,
     last: At,
@@ -80,6 +84,7 @@ impl Machine {
             can_freeze: false,
             filling: plan.snapshot_filling(),
             calls: Arc::default(),
+            process: None,
             count: 0,
             hash: 0,
             last: At::default(),
@@ -139,6 +144,10 @@ impl StateMachine for Machine {
         if command == FAILING_COMMAND {
             self.hash = !self.hash;
             return Err(ApplyError::Failed("on purpose".to_owned()));
+        }
+        if let Some(process) = self.process.as_ref().filter(|_| command == CRASHING_COMMAND) {
+            process.die(at.index);
+            return Err(ApplyError::Failed("the process has ended".to_owned()));
         }
         if is_rejected(command) {
             return Err(ApplyError::rejected(command));

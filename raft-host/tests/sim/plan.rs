@@ -134,6 +134,8 @@ features! {
     Learners = ("learners", 20),
     /// The disks are large and report their free space, so the logs keep old files for reuse.
     LargeVolume = ("large-volume", 20),
+    /// The hosts keep replay files. A command ends the process of every member, and is skipped.
+    CrashingCommand = ("crashing-command", 20),
 }
 
 /// The features from this position on are drawn from a generator of their own. Add a new feature at

@@ -91,6 +91,8 @@ pub(crate) struct Simulator {
     /// separate generator for delays.
     pub(crate) random: Random,
     pub(crate) has_faults: bool,
+    /// Whether the next job is a quick call that leaves the event loop only because of `may_die`.
+    pub(crate) is_job_quick: bool,
     /// No new fault and no action of the operator begins before this moment.
     pub(crate) quiet_until: u64,
     pub(crate) trace_level: u64,
@@ -128,6 +130,7 @@ impl Simulator {
             plan,
             random,
             has_faults: true,
+            is_job_quick: false,
             quiet_until: 0,
             trace_level,
             events: 0,

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use raftcore_host::testing::parts::SECONDS;
 use raftcore_log::{Folder, PowerLoss, SimDisk};
 
+use super::Remains;
 use super::limits::WITNESS_TIMEOUTS;
 use crate::failure::check;
 use crate::machine::{Databases, copy_databases};
@@ -48,6 +49,7 @@ pub(crate) struct FolderState {
     /// only if the host's disk was working at the time.
     pub(crate) was_refused: bool,
     pub(crate) copy: Option<OldCopy>,
+    pub(crate) remains: Remains,
 }
 
 /// An outdated copy of a host's data folder, on which the host has been started.

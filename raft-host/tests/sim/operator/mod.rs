@@ -5,6 +5,7 @@
 //! the user guide, and the other submodules have the operator's actions.
 
 mod backups;
+mod crashes;
 mod cures;
 mod disasters;
 mod folders;
@@ -21,6 +22,7 @@ use raftcore_host::engine::{Ask, CommandKind};
 use raftcore_host::testing::parts::{Harness, MILLIS, SECONDS};
 
 pub(crate) use self::backups::BackupCall;
+pub(crate) use self::crashes::{Process, Remains};
 pub(crate) use self::folders::FolderState;
 pub(crate) use self::members::Order;
 pub(crate) use self::programs::NEWEST_PROGRAM;
@@ -262,6 +264,7 @@ impl Simulator {
             Feature::Upgrade => self.upgrade(group, host),
             Feature::Verify => self.verify(group, host),
             Feature::FailingCommand => self.propose_failing_command(group, host),
+            Feature::CrashingCommand => self.propose_crashing_command(group, host),
             Feature::Backup => self.begin_backup(group, host),
             Feature::SlowApply => self.slow_down_apply(host),
             Feature::SlowDisk | Feature::FullDisk => self.begin_episode(feature, host),
