@@ -377,6 +377,14 @@ pub(crate) mod known_faults {
         if is_forgiven("tiny-commands") { 0 } else { plan.command_filling() }
     }
 
+    /// A group that is closing gives up its turn to save, although its frozen copy is still being
+    /// written. So each such group may add one to the concurrent saves.
+    ///
+    /// `HOST_SIM_STRICT=closing-saves HOST_SIM_OPERATOR=many-groups HOST_SIM_SEED=1`
+    pub(crate) fn uncounted_saves(closing_groups: usize) -> usize {
+        if is_forgiven("closing-saves") { closing_groups } else { 0 }
+    }
+
     /// A host may fail to start, and a group may stop, because the disk is full. The guide says
     /// only that such a host warns and is not ready.
     ///

@@ -95,7 +95,7 @@ pub(crate) const fn mix(hash: u64, command: u64) -> u64 {
 }
 
 impl History {
-    fn new(seed: u64) -> Self {
+    pub(crate) fn new(seed: u64) -> Self {
         Self {
             referee: Arc::new(Mutex::new(Referee::new(seed))),
             writes: Vec::new(),

@@ -53,6 +53,13 @@ fn snapshot(state: [u8; 16], filling: usize) -> Vec<u8> {
     bytes
 }
 
+/// Counts how often a host's state machines have saved and restored a snapshot.
+#[derive(Default)]
+pub(crate) struct SnapshotCalls {
+    pub(crate) saves: AtomicU64,
+    pub(crate) restores: AtomicU64,
+}
+
 pub(crate) struct Machine {
     /// The state machine's database. `None` if the state is in memory only.
     pub(crate) database: Option<Arc<Mutex<Database>>>,
@@ -62,6 +69,7 @@ pub(crate) struct Machine {
     filling: usize,
     /// Counts the calls of `apply`, so that the simulator can add virtual time for each call.
     pub(crate) calls: Arc<AtomicU64>,
+    pub(crate) snapshot_calls: Arc<SnapshotCalls>,
     pub(crate) process: Option<Arc<Process>>,
     count: u64,
     hash: u64,
@@ -84,6 +92,7 @@ impl Machine {
             can_freeze: false,
             filling: plan.snapshot_filling(),
             calls: Arc::default(),
+            snapshot_calls: Arc::default(),
             process: None,
             count: 0,
             hash: 0,
@@ -191,12 +200,14 @@ impl StateMachine for Machine {
     }
 
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        self.snapshot_calls.saves.fetch_add(1, Ordering::Relaxed);
         out.write_all(&[self.version as u8])?;
         out.write_all(&self.deadline.to_le_bytes())?;
         out.write_all(&snapshot(self.state(), self.filling))
     }
 
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        self.snapshot_calls.restores.fetch_add(1, Ordering::Relaxed);
         let (mut version, mut deadline, mut state) = ([0], [0; 8], [0; 16]);
         from.read_exact(&mut version)?;
         check!(
@@ -225,7 +236,9 @@ impl StateMachine for Machine {
     fn freeze(&self) -> Option<Frozen> {
         let (deadline, state, filling) = (self.deadline, self.state(), self.filling);
         let version = self.version as u8;
+        let calls = Arc::clone(&self.snapshot_calls);
         let write = move |out: &mut dyn Write| {
+            calls.saves.fetch_add(1, Ordering::Relaxed);
             out.write_all(&[version])?;
             out.write_all(&deadline.to_le_bytes())?;
             out.write_all(&snapshot(state, filling))

@@ -17,6 +17,7 @@
 //! | `clients`, `operator` | client and admin actions; `operator/mod.rs` drives a simulation run |
 //! | `history`, `roster`, `progress`, `rest` | checks of results, members, progress, idle groups |
 //! | `health`, `space` | checks of readiness and promotion, and of memory and disk use |
+//! | `crowd` | a separate run with many groups, whose snapshots wait in queues |
 //! | `exemptions` | every case in which a check is skipped, widened or forgiven, and why |
 //!
 //! | variable | meaning |
@@ -34,6 +35,7 @@
 
 mod clients;
 mod conditions;
+mod crowd;
 mod episodes;
 mod exemptions;
 mod failure;
@@ -53,8 +55,9 @@ mod space;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use crowd::Crowd;
 use failure::Failure;
-use plan::Plan;
+use plan::{Feature, Plan};
 use simulator::Simulator;
 
 fn number(name: &str) -> Option<u64> {
@@ -71,11 +74,25 @@ fn selection() -> String {
 /// Runs the simulation with one seed. Returns the number of events, and either a hash of the run or
 /// the run's failure.
 fn run(seed: u64, selection: &str) -> (u64, Result<u64, Failure>) {
-    let plan = Plan::new(seed, selection);
-    let mut simulator = Simulator::new(0, seed, plan, number("HOST_SIM_TRACE").unwrap_or(0));
+    let mut plan = Plan::new(seed, selection);
+    let trace_level = number("HOST_SIM_TRACE").unwrap_or(0);
+    let (mut crowd_events, mut crowd_hash) = (0, 0);
+    if plan.has(Feature::ManyGroups) {
+        plan.features.retain(|feature| *feature != Feature::ManyGroups);
+        let mut crowd = Crowd::new(seed, trace_level);
+        match failure::catch(|| crowd.run()) {
+            Ok(hash) => (crowd_events, crowd_hash) = (crowd.events, hash),
+            Err(failure) => {
+                let at = simulator::seconds(crowd.world.now);
+                let text = format!("{} (at {at}; many-groups)", failure.text);
+                return (crowd.events, Err(Failure { text, ..failure }));
+            }
+        }
+    }
+    let mut simulator = Simulator::new(0, seed, plan, trace_level);
     let result = failure::catch(|| {
         simulator.run();
-        simulator.hash()
+        simulator.hash() ^ crowd_hash
     });
     let result = result.map_err(|failure| {
         simulator.trace_hosts();
@@ -87,7 +104,7 @@ fn run(seed: u64, selection: &str) -> (u64, Result<u64, Failure>) {
         );
         Failure { text, ..failure }
     });
-    (simulator.events, result)
+    (crowd_events + simulator.events, result)
 }
 
 fn describe(seed: u64, failure: &Failure) -> String {
@@ -145,7 +162,7 @@ fn hosts_keep_their_guarantees_under_faults() {
 
 #[test]
 fn the_same_seed_reproduces_the_same_simulation_run() {
-    for selection in ["all", "recover"] {
+    for selection in ["all", "recover", "crashing-command,many-groups"] {
         assert_eq!(run(5, selection), run(5, selection));
     }
 }

@@ -136,6 +136,8 @@ features! {
     LargeVolume = ("large-volume", 20),
     /// The hosts keep replay files. A command ends the process of every member, and is skipped.
     CrashingCommand = ("crashing-command", 20),
+    /// A separate run with many groups comes first: see the module `crowd`.
+    ManyGroups = ("many-groups", 8),
 }
 
 /// The features from this position on are drawn from a generator of their own. Add a new feature at

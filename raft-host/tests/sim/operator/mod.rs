@@ -280,6 +280,7 @@ impl Simulator {
             | Feature::ShortLog
             | Feature::SmallVolume
             | Feature::LargeVolume
+            | Feature::ManyGroups
             | Feature::SlowLinks
             | Feature::BigSnapshots
             | Feature::ClusterNames
