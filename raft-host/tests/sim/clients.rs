@@ -71,8 +71,8 @@ pub(crate) struct Clients {
     pub(crate) are_gone: bool,
     /// The groups that were closed in the current iteration of a host's event loop.
     pub(crate) closed: Vec<usize>,
-    /// The pending calls by number, each with its host, group and kind.
-    calls: BTreeMap<u64, (usize, usize, Call)>,
+    /// The pending calls by number, each with its host, group, kind and start time.
+    calls: BTreeMap<u64, (usize, usize, Call, u64)>,
     last_call: u64,
     next_command: u64,
     /// The open sessions, each with its group, its id and its next command number.
@@ -113,9 +113,9 @@ impl Clients {
     }
 
     /// Records a call, and returns its number.
-    fn begin(&mut self, host: usize, group: usize, call: Call) -> u64 {
+    fn begin(&mut self, host: usize, group: usize, call: Call, now: u64) -> u64 {
         self.last_call += 1;
-        self.calls.insert(self.last_call, (host, group, call));
+        self.calls.insert(self.last_call, (host, group, call, now));
         self.last_call
     }
 
@@ -168,7 +168,7 @@ impl Simulator {
         what: Ask,
     ) {
         let (call, deadline) =
-            (self.clients.begin(host, group, call), self.deadline(host, timeout));
+            (self.clients.begin(host, group, call, self.world.now), self.deadline(host, timeout));
         let group = if matches!(what, Ask::Close) { 0 } else { group as u64 + 1 };
         self.world.request(host, Request { group, call, deadline, what });
     }
@@ -181,7 +181,7 @@ impl Simulator {
             Close { .. } | Snapshot | OpenSnapshot(_) => Duration::MAX,
             _ => self.deadline(host, self.plan.call_timeout()),
         };
-        let call = self.clients.begin(host, group, call);
+        let call = self.clients.begin(host, group, call, self.world.now);
         self.world.operate(host, Operation::new(group as u64 + 1, call, deadline, kind));
     }
 
@@ -324,11 +324,13 @@ impl Simulator {
     }
 
     pub(crate) fn take_answer(&mut self, host: usize, call: u64, answer: Answer) {
-        let Some((_, group, call)) = self.clients.calls.remove(&call) else { return };
+        let Some((_, group, call, began)) = self.clients.calls.remove(&call) else { return };
         let number = |bytes: &[u8]| u64::from_le_bytes(bytes.try_into().expect("eight bytes"));
         let is_session = matches!(call, Call::InSession(_));
-        if matches!(call, Call::Write { .. } | Call::Read { .. }) {
-            self.count_answer(host, group, &answer);
+        match call {
+            Call::Write { .. } => self.check_service(host, group, (Access::Write, began), &answer),
+            Call::Read { .. } => self.check_service(host, group, (Access::Read, began), &answer),
+            _ => {}
         }
         if let Call::InSession(call) = call {
             self.check_session(group, call, &answer);

@@ -25,7 +25,11 @@ impl Conditions for Simulator {
         let hangs_until = if job.is_for_state_machine() { self.hosts[host].hangs_until } else { 0 };
         let is_slow = self.has_faults && self.world.random.percent(3);
         let longest = if is_slow { 4 * self.plan.timeout } else { 200 * MILLIS };
-        (at + self.world.random.between(100, longest)).max(hangs_until)
+        let time = self.world.random.between(100, longest);
+        if time > self.plan.timeout {
+            self.hosts[host].slow_job_ends = at + time;
+        }
+        (at + time).max(hangs_until)
     }
 
     fn reaction_time(&mut self) -> u64 {
@@ -60,6 +64,7 @@ impl Conditions for Simulator {
         let random = &mut self.world.random;
         if self.has_faults && !bytes.is_empty() && random.index(5000) == 0 {
             bytes[random.index(bytes.len())] ^= 1 << random.index(8);
+            self.corrupted_at = self.world.now;
         }
     }
 

@@ -1,10 +1,11 @@
 //! Episodes, which are long-lasting faults: slow hosts, full disks, or load above capacity. During
 //! an episode one such fault persists, and no other fault starts. Once the group has had time to
-//! adapt, its healthy members must serve most calls. The leader must be able to do its work, and
+//! adapt, its healthy members must serve every call. The leader must be able to do its work, and
 //! must rarely change.
 
 use raftcore_host::{Answer, ErrorKind};
 
+use crate::clients::Access;
 use crate::exemptions::{allowed, known_faults, margins};
 use crate::failure::check;
 use crate::plan::Feature;
@@ -21,6 +22,8 @@ pub(crate) struct Episode {
     feature: Feature,
     /// The host that is too slow to lead.
     unfit: Option<usize>,
+    /// When the fault began. The checks run from `from` to `until`.
+    began: u64,
     from: u64,
     until: u64,
     groups: [Counts; GROUPS],
@@ -28,13 +31,20 @@ pub(crate) struct Episode {
 
 #[derive(Default)]
 struct Counts {
-    /// The number of `Call::Read` and `Call::Write` calls that succeeded, or that the state machine
-    /// rejected. `failed` counts the calls with any other error. Both count only calls on hosts
-    /// that are connected to a healthy majority.
+    /// The number of calls on healthy members that succeeded, or that the state machine rejected.
     answered: u32,
-    failed: u32,
     leader: Option<usize>,
     leader_changes: u32,
+}
+
+/// A call that has failed on a healthy member during an episode.
+pub(crate) struct FailedCall {
+    pub(crate) kind: ErrorKind,
+    pub(crate) began: u64,
+    /// Whether it is a write that began before the last commands of an overload had expired.
+    pub(crate) is_behind_overload: bool,
+    /// Whether a job on its host has taken more than an election timeout since the fault began.
+    pub(crate) follows_slow_job: bool,
 }
 
 impl Simulator {
@@ -149,23 +159,59 @@ impl Simulator {
         let (from, until) = (self.world.now + time, self.world.now + time + span);
         self.leave_alone(time + span + self.sample_interval());
         let groups = Default::default();
-        self.episode.insert(Episode { feature, unfit: None, from, until, groups })
+        self.episode.insert(Episode {
+            feature,
+            unfit: None,
+            began: self.world.now,
+            from,
+            until,
+            groups,
+        })
     }
 
-    /// Counts a `Call::Read` or `Call::Write` as answered or failed in the current episode (a
-    /// long-lasting fault). Only calls that complete after the episode's checks began are counted.
-    /// `host` must also have been connected to a healthy majority since well before that time.
-    pub(crate) fn count_answer(&mut self, host: usize, group: usize, answer: &Answer) {
+    /// Checks that a read or a write has not failed after the group has adapted to an episode's
+    /// fault. `host` must have been connected to a healthy majority since well before that time.
+    pub(crate) fn check_service(
+        &mut self,
+        host: usize,
+        group: usize,
+        (access, began): (Access, u64),
+        answer: &Answer,
+    ) {
         let Some(episode) = self.episode.as_mut().filter(|_| host < HOSTS) else { return };
         let long_ago = episode.from.saturating_sub(self.plan.progress_bound() / 2);
         let is_served = self.progress[group].served_since[host].is_some_and(|at| at <= long_ago);
-        if is_served && self.world.now >= episode.from {
-            let counts = &mut episode.groups[group];
-            match answer {
-                Err(error) if error.kind != ErrorKind::Rejected => counts.failed += 1,
-                _ => counts.answered += 1,
-            }
+        if !is_served || self.world.now < episode.from {
+            return;
         }
+        let Some(error) = answer.as_ref().err().filter(|it| it.kind != ErrorKind::Rejected) else {
+            episode.groups[group].answered += 1;
+            return;
+        };
+        let Episode { feature, from, .. } = *episode;
+        let call = FailedCall {
+            kind: error.kind,
+            began,
+            is_behind_overload: feature == Feature::Overload
+                && access == Access::Write
+                && began < from,
+            follows_slow_job: self.hosts[host].slow_job_ends > episode.began,
+        };
+        self.note_disruptions(group);
+        let progress = &self.progress[group];
+        let is_excused = allowed::spans_election(&call, progress)
+            || allowed::is_set_back(&call, progress.last_unready[host])
+            || allowed::lacks_majority_with_space(self, error)
+            || allowed::is_refused_in_queue(&call)
+            || known_faults::is_sent_too_late(&call);
+        check!(
+            is_excused,
+            "service",
+            "group {} with {feature:?}: a {access:?} of {} has failed on healthy host {}: {error}",
+            group + 1,
+            seconds(began),
+            host + 1
+        );
     }
 
     /// Counts the leader changes during the current episode (a long-lasting fault), and runs the
@@ -188,14 +234,8 @@ impl Simulator {
         // the meantime.
         let unfit = unfit.filter(|&host| self.is_degraded(host));
         for (counts, id) in groups.into_iter().zip(1..) {
-            let Counts { answered, failed, leader, leader_changes } = counts;
+            let Counts { answered, leader, leader_changes } = counts;
             let place = format!("group {id} with {feature:?}, since {}", seconds(from));
-            check!(
-                margins::may_calls_fail(failed, answered),
-                "service",
-                "{place}: too many calls on healthy members failed: {failed} failed, {answered} \
-                 were answered"
-            );
             let is_kept = unfit.is_some() && leader == unfit && leader_changes == 0;
             let is_busy = answered >= margins::CALLS_THAT_SHOW_SLOWNESS;
             check!(!(is_kept && is_busy), "hand-over", "{place}: the slow host still leads");

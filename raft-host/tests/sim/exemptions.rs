@@ -10,12 +10,14 @@
 /// Behaviour that the guide (`docs/src`) allows.
 pub(crate) mod allowed {
     use raftcore_host::testing::parts::MILLIS;
-    use raftcore_host::{Metrics, Status};
+    use raftcore_host::{Error, ErrorKind, Metrics, Status};
 
+    use crate::episodes::FailedCall;
     use crate::history::History;
     use crate::host::{HostState, SEGMENT_BYTES};
     use crate::operator::NEWEST_PROGRAM;
     use crate::plan::{Feature, Plan};
+    use crate::progress::Progress;
     use crate::simulator::{GROUPS, HOSTS, Simulator};
 
     // ---- Progress
@@ -97,6 +99,41 @@ pub(crate) mod allowed {
     /// > host-guarantees.md: A queued command fails with `NotAccepted` at its timeout.
     pub(crate) const fn recovery_from_overload(plan: &Plan) -> u64 {
         plan.call_timeout() + plan.timeout
+    }
+
+    /// A write that began while an overload's commands were queued may be refused.
+    ///
+    /// > host-guarantees.md: Further commands queue on their host
+    /// > host-guarantees.md: A queued command fails with `NotAccepted` at its timeout.
+    pub(crate) fn is_refused_in_queue(call: &FailedCall) -> bool {
+        call.is_behind_overload && call.kind == ErrorKind::NotAccepted
+    }
+
+    /// A call may fail if the group changed its leader during the call.
+    ///
+    /// > troubleshooting.md: No leader | Calls fail with `NotAccepted` or `OutcomeUnknown`.
+    /// > host-guarantees.md: A new leader must first apply its backlog.
+    pub(crate) const fn spans_election(call: &FailedCall, progress: &Progress) -> bool {
+        progress.leader_changed >= call.began
+    }
+
+    /// A call may fail on a member that a slow job has set back, if the member was not ready during
+    /// the call.
+    ///
+    /// > host-guarantees.md: slow or hung state machine | Not ready after 1; its own calls may time
+    /// > out.
+    pub(crate) const fn is_set_back(call: &FailedCall, last_unready: u64) -> bool {
+        call.follows_slow_job && last_unready >= call.began
+    }
+
+    /// While one disk is full, a corrupted connection to another voter leaves no majority with
+    /// space.
+    ///
+    /// > host-monitoring.md: While no majority has space, commands fail with `NotAccepted`.
+    pub(crate) fn lacks_majority_with_space(sim: &Simulator, error: &Error) -> bool {
+        error.kind == ErrorKind::NotAccepted
+            && error.reason.contains("full")
+            && sim.corrupted_at + sim.plan.call_timeout() > sim.world.now
     }
 
     // ---- Memory and disk space
@@ -288,11 +325,6 @@ pub(crate) mod margins {
     /// A leader is not known to be slow if its group has answered fewer calls in an episode.
     pub(crate) const CALLS_THAT_SHOW_SLOWNESS: u32 = 10;
 
-    /// Half of an episode's calls may fail.
-    pub(crate) const fn may_calls_fail(failed: u32, answered: u32) -> bool {
-        failed <= answered + 10
-    }
-
     /// A ready member must have applied what its leader had committed this many samples ago. That
     /// is eight election timeouts: enough for a partitioned member to notice.
     pub(crate) const READY_SAMPLES: usize = 16;
@@ -350,6 +382,9 @@ pub(crate) mod margins {
 /// Faults of the engine, which no sentence of the guide should allow. `HOST_SIM_STRICT` turns these
 /// exemptions off by name. Delete each one with its fault.
 pub(crate) mod known_faults {
+    use raftcore_host::ErrorKind;
+
+    use crate::episodes::FailedCall;
     use crate::plan::Plan;
     use crate::simulator::{GROUPS, Simulator};
 
@@ -383,6 +418,17 @@ pub(crate) mod known_faults {
     /// `HOST_SIM_STRICT=closing-saves HOST_SIM_OPERATOR=many-groups HOST_SIM_SEED=1`
     pub(crate) fn uncounted_saves(closing_groups: usize) -> usize {
         if is_forgiven("closing-saves") { closing_groups } else { 0 }
+    }
+
+    /// A write that began while an overload's commands were queued may get `OutcomeUnknown`. The
+    /// host forecasts its wait, and sends it too close to its timeout where it should refuse it.
+    ///
+    /// `HOST_SIM_STRICT=late-commands HOST_SIM_SEED=22
+    /// HOST_SIM_OPERATOR=overload,full-disk,small-volume,slow-apply,slow-disk`
+    pub(crate) fn is_sent_too_late(call: &FailedCall) -> bool {
+        call.is_behind_overload
+            && call.kind == ErrorKind::OutcomeUnknown
+            && is_forgiven("late-commands")
     }
 
     /// A host may fail to start, and a group may stop, because the disk is full. The guide says

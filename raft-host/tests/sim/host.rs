@@ -65,6 +65,8 @@ pub(crate) struct HostState {
     pub(crate) may_stop: bool,
     /// The host's state machines hang until this time.
     pub(crate) hangs_until: u64,
+    /// When the last job ends that took longer than an election timeout.
+    pub(crate) slow_job_ends: u64,
     /// How long the host's state machines take to apply each command.
     pub(crate) apply_time: u64,
     /// The number of commands that the host's state machines applied in their last background job.
@@ -115,6 +117,7 @@ impl HostState {
             turns_in_a_row: 0,
             may_stop: false,
             hangs_until: 0,
+            slow_job_ends: 0,
             apply_time: 0,
             apply_calls: Arc::default(),
             applies_until: 0,

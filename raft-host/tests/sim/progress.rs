@@ -27,6 +27,11 @@ pub(crate) struct Progress {
     last_led: [u64; HOSTS],
     /// The last time at which `allowed::leader_lacks_room` held.
     leader_lacked_room: u64,
+    /// The term of the newest leader, and the last sample at which that changed or no host led.
+    term: Option<u64>,
+    pub(crate) leader_changed: u64,
+    /// By host: the last sample at which its member was not ready.
+    pub(crate) last_unready: [u64; HOSTS],
 }
 
 impl Progress {
@@ -48,6 +53,7 @@ impl Simulator {
     pub(crate) fn sample(&mut self) {
         for group in 0..GROUPS {
             self.check_progress(group);
+            self.note_disruptions(group);
             self.sample_health(group);
         }
         (0..HOSTS).for_each(|host| self.check_space(host));
@@ -115,6 +121,21 @@ impl Simulator {
         };
         let last = self.rosters[group].leader.filter(|&host| self.world.is_up(host));
         (0..HOSTS).filter_map(term_led).max().map(|(_, host)| host).or(last)
+    }
+
+    /// Records the elections and the members that are not ready, for the checks of an episode.
+    pub(crate) fn note_disruptions(&mut self, group: usize) {
+        let (now, progress) = (self.world.now, &mut self.progress[group]);
+        let running = (0..HOSTS).filter(|&host| self.world.is_up(host));
+        let statuses = running.filter_map(|host| Some((host, self.hosts[host].status(group)?)));
+        let leaders = statuses.clone().filter(|(_, it)| it.leader == Some(it.host));
+        let term = leaders.map(|(_, it)| it.term).max();
+        if std::mem::replace(&mut progress.term, term) != term || term.is_none() {
+            progress.leader_changed = now;
+        }
+        for (host, _) in statuses.filter(|(_, it)| !it.is_ready) {
+            progress.last_unready[host] = now;
+        }
     }
 
     fn check_progress(&mut self, group: usize) {

@@ -93,6 +93,8 @@ pub(crate) struct Simulator {
     pub(crate) has_faults: bool,
     /// Whether the next job is a quick call that leaves the event loop only because of `may_die`.
     pub(crate) is_job_quick: bool,
+    /// When the network last corrupted bytes.
+    pub(crate) corrupted_at: u64,
     /// No new fault and no action of the operator begins before this moment.
     pub(crate) quiet_until: u64,
     pub(crate) trace_level: u64,
@@ -131,6 +133,7 @@ impl Simulator {
             random,
             has_faults: true,
             is_job_quick: false,
+            corrupted_at: 0,
             quiet_until: 0,
             trace_level,
             events: 0,
