@@ -229,8 +229,16 @@ fn busy_group_accepts_commands_after_the_leaders_disk_full_reply_was_lost() {
     fill_disks(&mut engines, &[1, 3]);
     engines.run(3 * TICK);
     engines.hold(1, 2, true);
-    engines.propose_many(2, "x", 64);
-    engines.cut([1, 2]);
+    let lost = engines.propose_many(2, "x", 64);
+    engines.part([1, 2]);
+    // The leader would repeat its refusal, but it remembers only the last 1,024.
+    for _ in 0..17 {
+        engines.hold(1, 3, true);
+        (0..64).for_each(|_| _ = engines.propose(3, "x"));
+        engines.hold(1, 3, false);
+        engines.run(TICK);
+    }
+    engines.parted.clear();
     [1, 3].into_iter().for_each(|host| engines.fill_disk(host, false));
     // Commands proposed on host 3 keep every state machine busy.
     (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_millis(20)));
@@ -241,6 +249,7 @@ fn busy_group_accepts_commands_after_the_leaders_disk_full_reply_was_lost() {
         }
     };
     run_busy(&mut engines, 250);
+    assert_eq!(outcomes(&engines, &lost), [0, 0, 64], "the commands should have been lost");
     let calls = engines.propose_many(2, "y", 10);
     run_busy(&mut engines, 50);
     assert_eq!((outcomes(&engines, &calls), engines.status(1).term), ([10, 0, 0], term));
