@@ -111,6 +111,15 @@ impl Context {
         self.out.warn(self.now(), Some(group), reason.into());
     }
 
+    /// Returns a group's permits to save and to restore, unless a job of the group still runs. A
+    /// group that has ended thus keeps its permit until its snapshot is written.
+    pub(crate) fn return_permits(&mut self, group: GroupId) {
+        if !self.out.has_jobs(group) {
+            self.saves.end(group);
+            self.restores.end(group);
+        }
+    }
+
     pub(crate) fn publish(&mut self, status: Status) {
         self.out.publish(status, self.now());
     }

@@ -20,8 +20,11 @@ const CHUNK_BYTES: usize = 1 << 20;
 pub struct Job(pub(super) Work);
 
 /// The result of a [`Job`].
-#[derive(Debug)]
-pub struct Done(pub(super) Finished);
+pub struct Done {
+    /// The group that has waited for the job, if any.
+    pub(super) waiter: Option<GroupId>,
+    pub(super) finished: Finished,
+}
 
 pub(super) enum Work {
     Call {
@@ -143,7 +146,8 @@ impl Job {
     /// Runs the job. Blocks until the job's disk I/O or state machine call has finished.
     #[must_use]
     pub fn run(self) -> Done {
-        Done(match self.0 {
+        let waiter = self.0.group();
+        let finished = match self.0 {
             Work::Call { group, mut machine, versions, task } => {
                 let output = machine.run(task, versions);
                 Finished::Called { group, machine, output }
@@ -178,7 +182,8 @@ impl Job {
                 stream,
                 result: write_chunk(writer, &bytes, is_last),
             },
-        })
+        };
+        Done { waiter, finished }
     }
 }
 
@@ -228,16 +233,8 @@ impl std::fmt::Debug for Work {
     }
 }
 
-impl std::fmt::Debug for Finished {
+impl std::fmt::Debug for Done {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(match self {
-            Self::Called { .. } => "Called",
-            Self::CopySaved { .. } => "CopySaved",
-            Self::Dropped { .. } => "Dropped",
-            Self::Fetched { .. } => "Fetched",
-            Self::ChunkRead { .. } => "ChunkRead",
-            Self::ChunkChecked { .. } => "ChunkChecked",
-            Self::ChunkWritten { .. } => "ChunkWritten",
-        })
+        f.debug_struct("Done").finish_non_exhaustive()
     }
 }

@@ -14,7 +14,6 @@ use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, Random, World, 
 use raftcore_host::{Answer, Event as HostEvent, Options};
 use raftcore_log::PowerLoss;
 
-use crate::exemptions::known_faults;
 use crate::failure::{self, check};
 use crate::history::{History, lock};
 use crate::host::{LINK_LATENCY, SEGMENT_BYTES};
@@ -237,8 +236,6 @@ impl Conditions for Crowd {
 
     /// Each save and each restore takes time, so that they overlap.
     fn work_time(&mut self, host: usize) -> u64 {
-        let closing = self.calls.values().filter(|it| it.0 == host && matches!(it.2, Call::Close));
-        let most = MAX_CONCURRENT + known_faults::uncounted_saves(closing.count());
         let Host { calls, saves, restores } = &mut self.hosts[host];
         let (ends, what) = if calls.saves.swap(0, Ordering::Relaxed) > 0 {
             (saves, "saves")
@@ -251,7 +248,12 @@ impl Conditions for Crowd {
         ends.retain(|&end| end > now);
         ends.push(now + time);
         let count = ends.len();
-        check!(count <= most, "queues", "host {} {what} {count} snapshots at once", host + 1);
+        check!(
+            count <= MAX_CONCURRENT,
+            "queues",
+            "host {} {what} {count} snapshots at once",
+            host + 1
+        );
         time
     }
 }

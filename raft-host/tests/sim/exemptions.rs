@@ -412,14 +412,6 @@ pub(crate) mod known_faults {
         if is_forgiven("tiny-commands") { 0 } else { plan.command_filling() }
     }
 
-    /// A group that is closing gives up its turn to save, although its frozen copy is still being
-    /// written. So each such group may add one to the concurrent saves.
-    ///
-    /// `HOST_SIM_STRICT=closing-saves HOST_SIM_OPERATOR=many-groups HOST_SIM_SEED=1`
-    pub(crate) fn uncounted_saves(closing_groups: usize) -> usize {
-        if is_forgiven("closing-saves") { closing_groups } else { 0 }
-    }
-
     /// A write that began while an overload's commands were queued may get `OutcomeUnknown`. The
     /// host forecasts its wait, and sends it too close to its timeout where it should refuse it.
     ///

@@ -411,8 +411,7 @@ impl Group {
             member.health = None;
         }
         context.publish(status);
-        context.saves.end(self.id);
-        context.restores.end(self.id);
+        context.return_permits(self.id);
         context.have_members_changed = true;
         let ended = Ended { reason: reason.clone(), machine, is_closed: false, stopped };
         self.phase = Phase::Ended(Box::new(ended));

@@ -41,9 +41,11 @@ impl Engine {
         if !results.is_empty() {
             self.context.out.stopwatch = env.now();
         }
-        for done in results.drain(..) {
+        for Done { waiter, finished } in results.drain(..) {
             self.inputs.has_late_results = true;
-            self.on_finished(done, env);
+            waiter.inspect(|group| self.context.out.on_job_done(*group));
+            self.on_finished(finished, env);
+            waiter.inspect(|group| self.context.return_permits(*group));
         }
         self.inputs.done = results;
     }
@@ -266,10 +268,9 @@ impl Engine {
         Ok(())
     }
 
-    fn on_finished(&mut self, done: Done, env: &mut dyn Environment) {
-        match done.0 {
+    fn on_finished(&mut self, finished: Finished, env: &mut dyn Environment) {
+        match finished {
             Finished::Called { group: id, machine, output } => {
-                self.context.out.on_job_done(id);
                 let written = match &output {
                     Ok(Output::Saved(Ok((snapshot, _)))) => Some(snapshot.clone()),
                     _ => None,
@@ -281,24 +282,20 @@ impl Engine {
                 written.iter().for_each(|it| self.context.disk.discard_snapshot(id, it));
             }
             Finished::CopySaved { group, saved } => {
-                self.context.out.on_job_done(group);
                 let written = saved.as_ref().ok().map(|(snapshot, _)| snapshot.clone());
                 self.with_running(group, |group, context| group.on_saved(saved, context));
                 written.iter().for_each(|it| self.context.disk.discard_snapshot(group, it));
             }
             Finished::Dropped { group } => {
-                self.context.out.on_job_done(group);
                 self.groups.touch(group);
             }
             Finished::Fetched { group, result } => {
-                self.context.out.on_job_done(group);
                 self.with_running(group, |group, context| group.on_fetched(result, context));
             }
             Finished::ChunkRead { connection, reader, offset, chunk } => {
                 self.on_chunk_read(connection, reader, offset, chunk, env);
             }
             Finished::ChunkChecked { group, index, rest } => {
-                self.context.out.on_job_done(group);
                 self.with_running(group, |group, context| {
                     group.on_checked(index, rest, context);
                     Ok(())

@@ -76,8 +76,6 @@ impl Running {
     ) -> PendingMember {
         let storage = self.storage.clone();
         let mark = self.mark(context);
-        context.saves.end(self.tag.group);
-        context.restores.end(self.tag.group);
         let (calls, mut machine) = self.into_parts(false, context);
         if let Some(machine) = &mut machine {
             machine.stored_mark = Some(Box::new(Ok(mark)));
