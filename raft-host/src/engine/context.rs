@@ -80,6 +80,11 @@ impl Context {
         self.settings.options.election_timeout
     }
 
+    /// The time after this many election timeouts from now.
+    pub(crate) fn after_timeouts(&self, count: u32) -> Duration {
+        self.now() + self.election_timeout() * count
+    }
+
     pub(crate) fn tick(&self) -> Duration {
         self.election_timeout() / TICKS_PER_ELECTION
     }

@@ -65,12 +65,7 @@ impl Entry {
             member.last_contact = member.last_contact.map(|ago| latest.min(ago + age));
         }
         if engine.is_stalled || engine.failure.is_some() {
-            status.leader = None;
-            status.is_ready = false;
-            for member in &mut status.members {
-                member.lag = None;
-                member.health = None;
-            }
+            status.forget_leader();
         }
         if let Some(reason) = &engine.failure {
             status.stopped.get_or_insert_with(|| reason.clone());

@@ -49,6 +49,16 @@ pub struct Status {
 }
 
 impl Status {
+    /// Removes what only a member with a working engine can know.
+    pub(crate) fn forget_leader(&mut self) {
+        self.leader = None;
+        self.is_ready = false;
+        for member in &mut self.members {
+            member.lag = None;
+            member.health = None;
+        }
+    }
+
     /// The status as a JSON object, whose keys are this struct's field names. `last_contact` is in
     /// seconds. `metadata` is a string, in which bytes that are not UTF-8 are replaced by U+FFFD.
     #[must_use]

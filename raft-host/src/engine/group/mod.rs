@@ -401,15 +401,10 @@ impl Group {
         };
         let error = Error::stopped(&*reason);
         calls.fail(&error, &mut context.out);
-        status.leader = None;
+        status.forget_leader();
         status.waits_for = Vec::new();
         status.stopped = Some(reason.clone());
-        status.is_ready = false;
         status.is_resting = false;
-        for member in &mut status.members {
-            member.lag = None;
-            member.health = None;
-        }
         context.publish(status);
         context.return_permits(self.id);
         context.have_members_changed = true;

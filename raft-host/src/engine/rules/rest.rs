@@ -95,7 +95,7 @@ impl Rest {
     /// group rests.
     pub(crate) fn wake(&mut self, is_leader: bool, context: &Context) {
         if std::mem::take(&mut self.is_resting) {
-            self.query_after = context.now() + context.election_timeout();
+            self.query_after = context.after_timeouts(1);
         } else if !is_leader {
             return;
         }
@@ -119,7 +119,7 @@ impl Rest {
             // partitioned from the leader sends pre-votes repeatedly.
             Body::PreVote(_) if !is_leader && !is_led_by(node, from) => {}
             _ if body.is_from_leader() => {
-                let query_after = context.now() + context.election_timeout();
+                let query_after = context.after_timeouts(1);
                 *self = Self { since: context.now(), query_after, ..Self::default() };
             }
             _ => self.wake(is_leader, context),
@@ -193,7 +193,7 @@ impl Rest {
         if has_leader && !self.has_missed_heartbeats() || context.now() < self.query_after {
             return false;
         }
-        self.query_after = context.now() + context.election_timeout();
+        self.query_after = context.after_timeouts(1);
         true
     }
 
@@ -257,7 +257,7 @@ impl Rest {
     pub(crate) fn probe(&mut self, group: &GroupView<'_>, context: &Context) -> Vec<NodeId> {
         let absent = group.members.iter().filter(|it| it.health == Health::NotRunning);
         let absent: Vec<_> = absent.filter_map(|it| it.member.id.node()).collect();
-        let next = context.now() + context.election_timeout() * PROBE_ELECTION_TIMEOUTS;
+        let next = context.after_timeouts(PROBE_ELECTION_TIMEOUTS);
         let is_due = self.next_probe.take_if(|at| *at <= context.now()).is_some();
         self.next_probe = absent.first().map(|_| self.next_probe.unwrap_or(next));
         if is_due { absent } else { Vec::new() }

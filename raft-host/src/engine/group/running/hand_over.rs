@@ -60,7 +60,7 @@ impl Running {
     pub(super) fn tick_hand_over(&mut self, context: &mut Context) {
         let Some(leadership) = &mut self.leadership else { return };
         if self.node.basic_status().transferring_to.is_some() {
-            leadership.hand_over.not_before = context.now() + context.election_timeout();
+            leadership.hand_over.not_before = context.after_timeouts(1);
         }
         leadership.hand_over.offer.take_if(|(.., until)| context.now() > *until);
         if let Some((offered, commit, _)) = leadership.hand_over.offer {
@@ -184,7 +184,7 @@ impl Running {
     /// dropped if that does not happen within one election timeout.
     pub(crate) fn offer_leadership(&mut self, member: MemberId, context: &Context) {
         if let Some(leadership) = &mut self.leadership {
-            let until = context.now() + context.election_timeout();
+            let until = context.after_timeouts(1);
             leadership.hand_over.offer = Some((member, self.node.hard_state().commit, until));
             self.wake(context);
         }

@@ -79,7 +79,7 @@ impl Running {
     /// Called when a snapshot from the leader does not fit on this member's disk. The leader offers
     /// the snapshot again with each heartbeat.
     pub(crate) fn on_no_room_for_snapshot(&mut self, bytes: u64, context: &mut Context) {
-        self.health.lacks_room_until = context.now() + context.election_timeout();
+        self.health.lacks_room_until = context.after_timeouts(1);
         let reason = format!("the disk has no room for a snapshot of {bytes} bytes");
         self.warn(context, reason);
     }

@@ -172,7 +172,7 @@ impl Running {
         {
             return;
         }
-        self.timers.register_after = context.now() + context.election_timeout();
+        self.timers.register_after = context.after_timeouts(1);
         self.propose_registration(context);
     }
 

@@ -111,8 +111,7 @@ impl Running {
             )?;
         }
         let is_restart = context.disk.incarnation().start > 1;
-        let muted_until = is_restart
-            .then(|| context.now() + context.election_timeout() * MUTED_ELECTION_TIMEOUTS);
+        let muted_until = is_restart.then(|| context.after_timeouts(MUTED_ELECTION_TIMEOUTS));
         let Repairs { skipped, failed } = Repairs::read(&storage)?;
         let work = MachineWork::after_start(&storage, node.hard_state().commit, context)?;
         let mut running = Box::new(Self {
