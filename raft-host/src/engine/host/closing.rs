@@ -12,9 +12,9 @@ use crate::engine::ids::{Caller, GroupId};
 /// much extra time, beyond that deadline, to persist their state.
 const PERSIST_GRACE: Duration = Duration::from_millis(500);
 
-/// The application's pending call to close the host.
+/// The application's pending calls to close the host.
 pub(super) struct Closing {
-    pub(super) caller: Caller,
+    pub(super) callers: Vec<Caller>,
     deadline: Duration,
     /// The groups that the host waits for before it closes. In the first phase, it waits for each
     /// group that it led to get a new leader. In the second phase (`is_persisting`), it waits for
@@ -27,12 +27,14 @@ impl Engine {
     pub(super) fn begin_closing(&mut self, caller: Caller, deadline: Duration) {
         let awaited: Vec<GroupId> = self.context.led.iter().copied().collect();
         awaited.iter().for_each(|id| _ = self.groups.touch(*id));
-        self.closing = Some(Closing { caller, deadline, awaited, is_persisting: false });
+        let mut callers = self.closing.take().map_or_else(Vec::new, |earlier| earlier.callers);
+        callers.push(caller);
+        self.closing = Some(Closing { callers, deadline, awaited, is_persisting: false });
         self.context.is_closing = true;
         self.deadlines.tick = self.context.now();
     }
 
-    /// Runs the next step of closing the host, and completes the pending close call after the last
+    /// Runs the next step of closing the host, and completes the pending close calls after the last
     /// step.
     pub(super) fn continue_closing(&mut self, env: &mut dyn Environment) {
         let Some(mut closing) = self.closing.take() else { return };
@@ -46,7 +48,7 @@ impl Engine {
         if !closing.awaited.is_empty() && now < closing.deadline {
             self.closing = Some(closing);
         } else if closing.is_persisting {
-            self.finish_closing(closing.caller, env);
+            self.finish_closing(closing.callers, env);
         } else {
             let awaited = self.groups.ids();
             let deadline = closing.deadline.max(now + PERSIST_GRACE);
@@ -61,7 +63,7 @@ impl Engine {
         }
     }
 
-    fn finish_closing(&mut self, caller: Caller, env: &mut dyn Environment) {
+    fn finish_closing(&mut self, callers: Vec<Caller>, env: &mut dyn Environment) {
         // Write what this host knows about the other hosts' data folders, then sync the log. The
         // sync also covers the log's record of the last snapshot, which may not be durable yet.
         self.store_known();
@@ -71,6 +73,8 @@ impl Engine {
             self.groups.get(id).iter().for_each(|group| group.publish(&mut self.context));
         }
         self.context.is_closing = false;
-        self.context.out.answer(caller, Ok(Vec::new()));
+        for caller in callers {
+            self.context.out.answer(caller, Ok(Vec::new()));
+        }
     }
 }

@@ -40,9 +40,9 @@ impl Engine {
     /// Every pending call waits in exactly one place.
     fn check_calls(&self, groups: &[&Group]) {
         let waiting = groups.iter().flat_map(|group| group.callers());
-        let waiting = waiting.chain(self.closing.iter().map(|closing| closing.caller)).flatten();
+        let closers = self.closing.iter().flat_map(|closing| closing.callers.iter().copied());
         let answered = self.context.out.answers().iter().map(|(call, _)| CallId(*call));
-        let mut calls: Vec<CallId> = waiting.chain(answered).collect();
+        let mut calls: Vec<CallId> = waiting.chain(closers).flatten().chain(answered).collect();
         calls.sort_unstable();
         let twice = calls.windows(2).find(|pair| pair[0] == pair[1]);
         assert_eq!(twice, None, "a call waits in two places");
