@@ -77,3 +77,4 @@ pub use self::jobs::{Done, Job};
 pub(crate) use self::machine::Method;
 pub use self::machine::read::Reader;
 pub(crate) use self::shared_status::SharedStatus;
+pub(crate) use self::snapshots::header::read as read_snapshot_header;

@@ -36,8 +36,7 @@ impl Group {
         if let Phase::Running(running) = &mut self.phase
             && running.begin_closing(context)
         {
-            let patience = context.election_timeout() * HAND_OVER_ELECTION_TIMEOUTS;
-            hand_over_until = context.now() + patience;
+            hand_over_until = context.after_timeouts(HAND_OVER_ELECTION_TIMEOUTS);
         }
         let new = || Box::new(Closing { waiters: Vec::new(), deletes, hand_over_until });
         let closing = self.closing.get_or_insert_with(new);

@@ -394,7 +394,7 @@ impl Group {
         let (mut calls, machine) = match self.take_phase() {
             Phase::Opening(opening) => (opening.calls, opening.machine),
             Phase::Founding(pending_member, _) | Phase::Joining(pending_member) => {
-                pending_member.into_parts()
+                (pending_member.calls, pending_member.machine)
             }
             Phase::Running(running) => running.into_parts(is_removed, context),
             Phase::Ended(_) => return,

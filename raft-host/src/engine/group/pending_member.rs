@@ -51,7 +51,7 @@ pub(super) struct PendingMember {
     pub(super) records: GroupRecords,
     pub(super) calls: Calls,
     /// `None` once the running group owns the state machine.
-    machine: Option<Machine>,
+    pub(super) machine: Option<Machine>,
     /// The addresses of the other initial members. Set only if the application passed a member list
     /// for this particular group when it opened the group.
     first_members: Option<Vec<Listing>>,
@@ -100,10 +100,6 @@ impl PendingMember {
 
     pub(super) const fn group(&self) -> GroupId {
         GroupId(self.storage.id())
-    }
-
-    pub(super) fn into_parts(self) -> (Calls, Option<Machine>) {
-        (self.calls, self.machine)
     }
 
     /// Records that this host waits to be added to the group, by clearing the stored list of

@@ -40,7 +40,7 @@ impl Engine {
     pub(super) fn balance_leaders(&mut self) {
         let now = self.context.now();
         let Some(mut own) = self.leads().filter(|_| now >= self.balance.next_round) else { return };
-        self.balance.next_round = now + self.context.election_timeout() * ROUND_ELECTION_TIMEOUTS;
+        self.balance.next_round = self.context.after_timeouts(ROUND_ELECTION_TIMEOUTS);
         let mut recipients = self.recipients(own);
         let led = &self.context.led;
         let first = GroupId(self.balance.next_group);

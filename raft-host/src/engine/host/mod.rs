@@ -159,7 +159,7 @@ fn check_options(options: &Options) -> Result<(), Error> {
 /// other members to redial and complete a handshake. All groups share one wait, which begins when
 /// the host starts.
 fn founding_wait(options: &Options) -> Option<Duration> {
-    let listen = options.listen.as_ref().or(options.members.get(&options.id));
+    let listen = options.listen_address();
     let is_port_random =
         options.address.is_none() && listen.is_some_and(|address| address.trim().ends_with(":0"));
     if options.first_start == FirstStart::Found || is_port_random {

@@ -8,6 +8,7 @@ use super::Engine;
 use crate::engine::backups::source::{BackupSlot, Source};
 use crate::engine::commands::Calls;
 use crate::engine::commands::proposals::Proposal;
+use crate::engine::context::Context;
 use crate::engine::environment::{Ask, Environment, Operation, OperationKind, Request};
 use crate::engine::formats::command::{self, Kind, RequestHeader};
 use crate::engine::formats::records::HOST_GROUP;
@@ -142,7 +143,7 @@ impl Engine {
                 self.calls(call.group).map(|calls| calls.cancel(CallId(number)))
             }
             OperationKind::OpenSnapshot(slot) => self.open_snapshot(call, &slot),
-            OperationKind::CheckSnapshot => self.check_snapshot(call),
+            OperationKind::CheckSnapshot => self.pass_on(call, Running::check_snapshot),
         }
     }
 
@@ -152,13 +153,7 @@ impl Engine {
                           task starts again here or on another member";
             self.context.warn(call.group, reason);
         }
-        self.calls(call.group)?;
-        self.with_running(call.group, |group, context| {
-            group.resign(term, context);
-            Ok(())
-        });
-        self.context.out.answer(call.caller, Ok(Vec::new()));
-        Ok(())
+        self.pass_on(call, |group, context| group.resign(term, context))
     }
 
     fn open_snapshot(&mut self, call: Call, slot: &BackupSlot) -> Result<(), Error> {
@@ -167,17 +162,23 @@ impl Engine {
         match Source::open(&storage, self.context.clocks.time) {
             Ok(source) => slot.put(source),
             Err(error) => {
-                return self.check_snapshot(Call { caller: None, ..call }).and(Err(error));
+                self.pass_on(Call { caller: None, ..call }, Running::check_snapshot)?;
+                return Err(error);
             }
         }
         self.context.out.answer(call.caller, Ok(Vec::new()));
         Ok(())
     }
 
-    fn check_snapshot(&mut self, call: Call) -> Result<(), Error> {
+    /// Passes a call that has no result of its own to the group, if the group is running.
+    fn pass_on(
+        &mut self,
+        call: Call,
+        act: impl FnOnce(&mut Running, &mut Context),
+    ) -> Result<(), Error> {
         self.calls(call.group)?;
         self.with_running(call.group, |group, context| {
-            group.check_snapshot(context);
+            act(group, context);
             Ok(())
         });
         self.context.out.answer(call.caller, Ok(Vec::new()));

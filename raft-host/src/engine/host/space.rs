@@ -63,8 +63,7 @@ impl Engine {
         if disk.limit_spare_files(spare_files) {
             usage = disk.folder.usage();
         }
-        let idle = self.context.election_timeout() * IDLE_ELECTION_TIMEOUTS;
-        self.deadlines.free_spare_files = Some(self.context.now() + idle);
+        self.deadlines.free_spare_files = Some(self.context.after_timeouts(IDLE_ELECTION_TIMEOUTS));
         let pressure_after = |freed| match is_exhausted {
             true => Pressure::Exhausted,
             false => budget::pressure(&usage, freed, options),

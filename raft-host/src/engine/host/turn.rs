@@ -234,7 +234,7 @@ impl Engine {
         let patience = self.context.election_timeout() * ABANDONED_ELECTION_TIMEOUTS;
         self.incoming.drop_abandoned(now, patience);
         if now >= self.deadlines.store_epochs {
-            self.deadlines.store_epochs = now + self.context.election_timeout();
+            self.deadlines.store_epochs = self.context.after_timeouts(1);
             self.store_known();
             self.compare_clocks();
             // The log notices that the disk has free space again only during a sync, so request

@@ -7,9 +7,9 @@ use crate::engine::failure::Failure;
 use crate::engine::formats::command::{self, Command, Kind, Origin, Part, PartWriter};
 use crate::engine::formats::entry::Contents;
 use crate::engine::ids::{Endpoint, MemberId};
+use crate::engine::read_snapshot_header;
 use crate::engine::state::applied::{Applied, configuration_of};
 use crate::engine::state::members::{Member, Members};
-use crate::engine::state::prefix;
 
 /// How many bytes of entries are read from the log at a time.
 const PAGE_BYTES: u64 = 1 << 20;
@@ -24,8 +24,7 @@ impl StoredMembers {
         let snapshot = storage.snapshot()?;
         let mut stored = Self(Applied::default());
         if !snapshot.is_empty() {
-            let state = prefix::read(&mut storage.open_snapshot(&snapshot)?)?;
-            stored.0.state = state.ok_or(Failure::UnknownFormat)?;
+            stored.0.state = read_snapshot_header(&mut storage.open_snapshot(&snapshot)?)?;
         }
         stored.0.configuration = configuration_of(&snapshot.conf_state)?;
         let mut at = snapshot.index();

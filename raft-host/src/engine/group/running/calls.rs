@@ -156,7 +156,7 @@ impl Running {
             .collect();
         let has_leader = self.leader().is_some();
         let is_quorum_lost = self.is_quorum_lost(context);
-        let has_disagreement = self.has_disagreement();
+        let has_disagreement = self.voters().any(|voter| self.skips.disagrees_with(voter.id));
         let is_disk_full = context.disk.is_space_short;
         let is_machine_late = self.backlog.is_late;
         let are_followers_unwell = self.is_leader()

@@ -126,6 +126,7 @@ pub(crate) struct Running {
 
 /// Fallback routes, which say on which host and data folder a member runs. They are used while the
 /// replicated member table does not yet hold the id of a member's data folder.
+#[derive(Default)]
 struct Routes {
     founders: Founders,
     /// Members that are not in this host's member table yet, but have already sent it messages.
@@ -299,13 +300,13 @@ impl Running {
         context.led.remove(&self.tag.group);
         self.backlog.clear(context);
         self.send_last_health_report(context);
-        self.give_back_pages(context);
+        context.pages.give_back(self.tag.group, self.paging.bytes);
         self.send_to_others(&GroupFrame::Wake, context);
         if is_removed {
             let own = self.own;
             let host = context.host().0.to_le_bytes();
             let answer = number_answer(own.0);
-            let Self { calls, .. } = &mut self;
+            let calls = &mut self.calls;
             calls.proposals.answer_in_flight(Kind::RemoveMember, &host, &answer, &mut context.out);
             calls.waits.answer(Until::Removed(own), &answer, &mut context.out);
         }

@@ -75,9 +75,4 @@ impl Running {
         context.pages.give_back(self.tag.group, bytes);
         context.disk.space.on_applied(bytes);
     }
-
-    /// Releases the group's share of the memory budget. Called when the group stops.
-    pub(super) fn give_back_pages(&mut self, context: &mut Context) {
-        context.pages.give_back(self.tag.group, std::mem::take(&mut self.paging.bytes));
-    }
 }

@@ -177,8 +177,4 @@ impl Running {
             skipping::on_frame(&mut self.skips, own, from, frame, &self.storage, context);
         }
     }
-
-    pub(super) fn has_disagreement(&self) -> bool {
-        self.voters().any(|voter| self.skips.disagrees_with(voter.id))
-    }
 }

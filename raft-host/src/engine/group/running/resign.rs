@@ -84,9 +84,8 @@ impl Running {
         };
         self.offer_leadership(next, context);
         if let Some(resignation) = &mut self.resignation {
-            let patience = context.election_timeout() * OFFER_ELECTION_TIMEOUTS;
             resignation.offered = next;
-            resignation.next_attempt = context.now() + patience;
+            resignation.next_attempt = context.after_timeouts(OFFER_ELECTION_TIMEOUTS);
         }
         Ok(())
     }

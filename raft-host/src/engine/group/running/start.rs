@@ -120,12 +120,7 @@ impl Running {
             recovered_at: Continued::read(&storage)?.map(|it| it.appended).unwrap_or_default(),
             storage,
             node,
-            routes: Routes {
-                founders,
-                newer: Vec::new(),
-                listed: Vec::new(),
-                first_members: Vec::new(),
-            },
+            routes: Routes { founders, ..Routes::default() },
             replication: Default::default(),
             leadership: None,
             resignation: None,

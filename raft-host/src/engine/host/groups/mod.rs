@@ -61,12 +61,9 @@ impl Groups {
     }
 
     pub(super) fn insert(&mut self, id: GroupId, group: Group) {
-        let is_active = false;
-        let is_ticked = false;
-        self.all.insert(
-            id,
-            Box::new(Slot { group, is_active, is_ticked, is_touched: false, alarm: None }),
-        );
+        let slot =
+            Slot { group, is_active: false, is_ticked: false, is_touched: false, alarm: None };
+        self.all.insert(id, Box::new(slot));
         self.touch(id);
     }
 
