@@ -58,7 +58,9 @@ EXPLORE = "cargo run --release --locked --quiet -p raft-sim --bin explore --"
 # These flags avoid recompiling crates. `--workspace` gives dependencies the same features in every
 # test suite. But the example store-axum turns on extra features of the host crate. Without that
 # example, a release build can reuse the host crate that was compiled for the C library.
-HOST_SIM = "cargo test --release --locked --workspace --exclude store-axum --test sim"
+HOST_TEST = "cargo test --release --locked --workspace --exclude store-axum --test"
+HOST_SIM = f"{HOST_TEST} sim"
+HOST_EXPLORE = f"{HOST_TEST} explore -- --nocapture"
 LOG_SOAK = "cargo test --release --locked -p raftcore-log --test it -- --ignored soak --nocapture"
 DEBUG_LIBRARY = "cargo build --locked --quiet -p raftcore-ffi"
 BENCH_LINTS = ("cargo clippy --manifest-path benches/Cargo.toml --target-dir target/bench "
@@ -110,6 +112,8 @@ PARTS = [
     Part("tests/peers/replace", ci="tests/peers/replace/run", after=BUILD),
     Part("raft-host/tests/sim", ci=f"HOST_SIM_EVENTS=31000000 {HOST_SIM}",
          soak=f"HOST_SIM_FIRST=$SEED HOST_SIM_SECONDS=$DURATION {HOST_SIM}"),
+    Part("raft-host/tests/explore", ci=HOST_EXPLORE,
+         soak=f"HOST_EXPLORE_SECONDS=$DURATION {HOST_EXPLORE}"),
     Part("fuzz", ci="fuzz/run corpus", soak="SEED=$SEED fuzz/run $((DURATION / 7 + 1))"),
     Part("raft-ffi/tests/c", quick=f"""
         {DEBUG_LIBRARY}
