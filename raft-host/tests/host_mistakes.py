@@ -1,8 +1,9 @@
 """Deliberate bugs (mutants) that mutation testing inserts into the host. The simulator or a test
 must detect each one. Paths are relative to src/engine."""
 
-# Each row has five fields: a description of the bug; the simulator features, or the name of the
-# test, that must detect it; the file; the original code; and the mutated code.
+# Each row has five fields: a description of the bug; the simulator features, the name of the test,
+# or `explore` and the name of the search, that must detect it; the file; the original code; and the
+# mutated code.
 MISTAKES = [
     ("entries are acknowledged before the sync", "none", "group/running/ready.rs",
      "if append.must_sync {", "if false {"),
@@ -321,4 +322,18 @@ MISTAKES = [
      "if orders.is_empty() {", "if true {"),
     ("a host restores any number of received snapshots at once", "many-groups",
      "group/running/snapshots.rs", "!is_due || !context.restores.begin(self.tag.group)", "!is_due"),
+    ("a sole founder with an emptied folder ignores a member's objection", "explore membership",
+     "group/founder.rs", ".filter(|_| pending_member.records.objection.is_none())?", "?"),
+    ("a founder counts any response as a confirmation", "explore membership",
+     "membership/founding.rs", "self.replies.get(host) == Some(&Reply::Confirms)",
+     "self.replies.contains_key(host)"),
+    ("a host remembers only the latest data folder of each peer", "explore membership",
+     "peers/known.rs", "MAX_FOLDERS: usize = 16", "MAX_FOLDERS: usize = 1"),
+    ("the last forwarded commands are proposed again when they are resent", "explore forwarding",
+     "commands/proposals/mod.rs", "if first > *seen {", "if first >= *seen {"),
+    ("the leader refuses resent commands that it has already appended", "explore forwarding",
+     "commands/proposals/mod.rs", "self.refused.contains(&(origin, first))", "true"),
+    ("a command that is already in flight gets `NotAccepted` at its timeout", "explore forwarding",
+     "commands/proposals/mod.rs", "take(), Err(explain(ErrorKind::OutcomeUnknown))",
+     "take(), Err(explain(ErrorKind::NotAccepted))"),
 ]

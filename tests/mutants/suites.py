@@ -179,6 +179,7 @@ def log_mistakes() -> Iterator[Mistake]:
 HOST_SIM = Program("sim", "test -p raftcore-host --test sim --release --no-run", "raft-host")
 HOST_SIM_TEST = "hosts_keep"
 HOST_SIM_FOLDERS: tuple[str, ...] = ("raft-host/tests/sim",)
+HOST_EXPLORE_FOLDERS: tuple[str, ...] = ("raft-host/tests/explore",)
 HOST_TEST_FOLDERS: tuple[str, ...] = ("raft-host/tests/it", "raft-host/tests/memory")
 HOST_TESTS = Trial(
     Program("it", "test -p raftcore-host --test it --no-run", "raft-host"), seconds=600
@@ -186,6 +187,11 @@ HOST_TESTS = Trial(
 HOST_MEMORY = replace(
     HOST_TESTS,
     program=Program("memory", "test -p raftcore-host --test memory --no-run", "raft-host"),
+)
+HOST_EXPLORE = Trial(
+    Program("explore", "test -p raftcore-host --test explore --release --no-run", "raft-host"),
+    variables={"HOST_EXPLORE_ORDER": None, "HOST_EXPLORE_SECONDS": None},
+    seconds=600,
 )
 
 
@@ -203,7 +209,11 @@ def host_search(features: str, seconds: int) -> Trial:
 def host_mistakes() -> Iterator[Mistake]:
     for number, (title, features, file, find, plant) in table("raft-host/tests/host_mistakes.py"):
         changes = partial(replace_once, Path("raft-host/src/engine", file), find, plant)
-        if "::" in features:
+        trials: tuple[Trial, ...]
+        if features.startswith("explore "):
+            name_filter, folders = features.removeprefix("explore "), HOST_EXPLORE_FOLDERS
+            trials = (replace(HOST_EXPLORE, arguments=(name_filter,)),)
+        elif "::" in features:
             name_filter, folders = features, HOST_TEST_FOLDERS
             trials = tuple(replace(it, arguments=(features,)) for it in (HOST_TESTS, HOST_MEMORY))
         else:
