@@ -128,6 +128,7 @@ impl Host {
         self.outside.now = now;
         for _ in 0..1000 {
             self.engine.turn(&mut self.outside);
+            self.engine.check_invariants();
             if self.outside.jobs.is_empty() && self.engine.next_turn() > self.outside.now() {
                 return std::mem::take(&mut self.outside.outputs);
             }
