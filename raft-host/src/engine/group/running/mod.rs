@@ -1,4 +1,6 @@
-//! `Running`, a group in which this host is a running member. This file defines its fields.
+//! `Running`, a group in which this host is a running member. This file defines its fields. The
+//! other files act on the Raft node, the storage and the network, often as a type in
+//! `engine::rules` has decided.
 //!
 //! | file | subject |
 //! |---|---|
@@ -12,6 +14,7 @@
 //! | `apply` | applying committed entries |
 //! | `deadline_timer` | the timer that a state machine can set |
 //! | `lead` | how the leader invites hosts, changes the membership and timestamps commands |
+//! | `log` | the log as the Raft node reads it |
 //! | `hand_over` | when a leader transfers leadership, and to whom |
 //! | `resign` | ending the term when the application's leader-only task has stopped |
 //! | `rejoin` | taking a new Raft node id after being removed and added again while unreachable |
@@ -19,7 +22,7 @@
 //! | `damage` | checking the stored snapshot, and replacing an unreadable one |
 //! | `health` | a member's own health, and the leader's view of all members |
 //! | `backlog` | the bound for entries that wait for the state machine |
-//! | `repairs` | upgrading the state machine, comparing states and skipping failing commands |
+//! | `repairs` | reports for `upgrade` and `verify`; failed and skipped commands |
 //! | `after_crash` | finding out after a crash whether a command caused it |
 //! | `invariants` | what must hold after every turn |
 //! | `report` | status and events |
