@@ -116,8 +116,8 @@ impl Context {
         self.out.warn(self.now(), Some(group), reason.into());
     }
 
-    /// Returns a group's permits to save and to restore, unless a job of the group still runs. A
-    /// group that has ended thus keeps its permit until its snapshot is written.
+    /// Returns the permits of a group that does not run, unless one of its jobs still does. Such a
+    /// job may be writing or restoring a snapshot.
     pub(crate) fn return_permits(&mut self, group: GroupId) {
         if !self.out.has_jobs(group) {
             self.saves.end(group);

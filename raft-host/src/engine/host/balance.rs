@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Engine;
-use crate::engine::group::Group;
 use crate::engine::ids::{GroupId, HostId};
 
 /// The interval between leader balancing rounds, in election timeouts. It must be long enough for
@@ -49,7 +48,7 @@ impl Engine {
             led.range(first..).chain(led.range(..first)).take(visited).copied().collect();
         for id in ids {
             self.balance.next_group = id.0.wrapping_add(1);
-            let group = self.groups.get(id).and_then(Group::running);
+            let group = self.groups.running(id);
             let successors = group.into_iter().flat_map(|group| group.successors(&self.context));
             let open = successors.filter_map(|member| {
                 let recipient =

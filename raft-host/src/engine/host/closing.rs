@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::Engine;
 use crate::engine::environment::Environment;
-use crate::engine::group::{Group, Running};
+use crate::engine::group::Running;
 use crate::engine::ids::{Caller, GroupId};
 
 /// A closing host first hands over leadership, until a deadline. Its state machines then get this
@@ -42,7 +42,7 @@ impl Engine {
         // this host's vote.
         let is_done =
             if closing.is_persisting { Running::has_persisted } else { Running::has_successor };
-        let running = |id: &GroupId| self.groups.get(*id).and_then(Group::running);
+        let running = |id: &GroupId| self.groups.running(*id);
         while closing.awaited.pop_if(|id| running(id).is_none_or(is_done)).is_some() {}
         let now = self.context.now();
         if !closing.awaited.is_empty() && now < closing.deadline {

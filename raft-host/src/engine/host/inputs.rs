@@ -11,7 +11,7 @@ use crate::engine::context::Context;
 use crate::engine::environment::Environment;
 use crate::engine::failure::Failure;
 use crate::engine::formats::frame::{Frame, GroupFrame};
-use crate::engine::group::{Group, answer_from_records};
+use crate::engine::group::answer_from_records;
 use crate::engine::ids::{ConnectionId, GroupId, GroupTag};
 use crate::engine::jobs::{Done, Finished, Written};
 use crate::engine::machine::Output;
@@ -45,7 +45,9 @@ impl Engine {
             self.inputs.has_late_results = true;
             waiter.inspect(|group| self.context.out.on_job_done(*group));
             self.on_finished(finished, env);
-            waiter.inspect(|group| self.context.return_permits(*group));
+            if let Some(id) = waiter.filter(|id| self.groups.running(*id).is_none()) {
+                self.context.return_permits(id);
+            }
         }
         self.inputs.done = results;
     }
@@ -226,9 +228,7 @@ impl Engine {
         env: &mut dyn Environment,
     ) -> Result<(), CloseReason> {
         let Context { peers, snapshots, clocks, disk, .. } = &mut self.context;
-        let running = || {
-            self.groups.get(tag.group).and_then(Group::running).filter(|group| group.tag() == tag)
-        };
+        let running = || self.groups.running(tag.group).filter(|group| group.tag() == tag);
         match frame {
             GroupFrame::Snapshot { .. } if !self.incoming.make_room(tag.group) => {
                 self.incoming.postpone(sender, tag, frame);

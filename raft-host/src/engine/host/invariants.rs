@@ -1,14 +1,16 @@
 //! The invariants of a whole engine. Debug builds check them at the end of every turn, so that a
 //! test stops at the turn that violates one. The simulators also check them in release builds.
 //!
-//! Each part of the engine has its own checks, in a file of this name.
+//! Files of this name have the checks of the parts: in `host/groups`, the schedule; in `group`, the
+//! permits; in `group/running`, the indexes, the state machine and rest; and in `commands`, the
+//! counters of pending calls. No check depends on what a peer sends.
 
 use super::Engine;
 use crate::engine::group::{Group, Running};
 use crate::engine::ids::{CallId, mix};
 
-/// A check visits every group and pending call. A host with many more than this is checked in only
-/// some of its turns, so that a test of a large host does not take quadratic time.
+/// A check visits every group and pending call. A host with N times this many is checked in one of
+/// N + 1 turns, so that a test of a large host does not take quadratic time.
 const VISITS_PER_TURN: u64 = 256;
 
 impl Engine {

@@ -95,7 +95,7 @@ impl Engine {
         env: &mut dyn Environment,
     ) -> Result<(), Error> {
         let indexes = || {
-            let running = self.groups.get(call.group).and_then(Group::running);
+            let running = self.groups.running(call.group);
             running.map(Running::indexes).unwrap_or_default()
         };
         match kind {
@@ -140,7 +140,9 @@ impl Engine {
                 Ok(())
             }
             OperationKind::Cancel(number) => {
-                self.calls(call.group).map(|calls| calls.cancel(CallId(number)))
+                self.calls(call.group)?.cancel(CallId(number));
+                self.context.out.answer(call.caller, Ok(Vec::new()));
+                Ok(())
             }
             OperationKind::OpenSnapshot(slot) => self.open_snapshot(call, &slot),
             OperationKind::CheckSnapshot => self.pass_on(call, Running::check_snapshot),
@@ -252,7 +254,7 @@ impl Engine {
         until: Until,
     ) -> Result<(), Error> {
         let wait = Wait { caller, deadline, until };
-        let is_running = self.groups.get(id).and_then(Group::running).is_some();
+        let is_running = self.groups.running(id).is_some();
         let calls = self.calls_with_place(id, |calls| calls.waits.iter().len())?;
         let mut result = Ok(());
         match until {

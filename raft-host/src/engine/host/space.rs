@@ -6,7 +6,6 @@ use raftcore_log::Usage;
 
 use super::Engine;
 use crate::engine::environment::Environment;
-use crate::engine::group::Group;
 use crate::engine::ids::GroupId;
 use crate::engine::snapshots::budget::{self, Pressure};
 use crate::types::event::Event;
@@ -69,7 +68,7 @@ impl Engine {
             false => budget::pressure(&usage, freed, options),
         };
         let pressure = pressure_after(0);
-        let running = |id| self.groups.get(GroupId(id)).and_then(Group::running);
+        let running = |id| self.groups.running(GroupId(id));
         let candidates = usage.groups.iter().filter_map(|it| running(it.id)?.as_candidate());
         // Entries that an existing snapshot covers can be compacted without a new snapshot. So
         // count their bytes as already freed, and take new snapshots only if disk space would still
@@ -104,7 +103,7 @@ impl Engine {
     fn drop_covered_log(&mut self, id: GroupId, pressure: Pressure) {
         let Ok(storage) = self.context.disk.folder.group(id.0) else { return };
         let Ok(snapshot) = storage.snapshot() else { return };
-        let running = self.groups.get(id).and_then(Group::running);
+        let running = self.groups.running(id);
         let needed = running.filter(|_| pressure < Pressure::Full).and_then(|it| it.needed_after());
         let last = needed.map_or(snapshot.index(), |needed| needed.min(snapshot.index()));
         // Ignore an error: there may be nothing to compact.

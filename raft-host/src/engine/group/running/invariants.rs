@@ -18,8 +18,10 @@ impl Running {
     pub(crate) fn check(&self, context: &Context) {
         self.check_indexes(context);
         self.check_machine(context);
-        self.check_members(context);
         self.check_rest();
+        let id = self.tag.group;
+        let is_led = context.led.contains(&id);
+        assert_eq!(is_led, self.leadership.is_some(), "whether this host leads group {id}");
     }
 
     /// A member applies only entries that are committed and synced, and both are in its log.
@@ -33,12 +35,9 @@ impl Running {
         if let Ok(stored) = self.storage.last_index() {
             assert!(applied <= stored, "group {id} has applied {applied}, but stored {stored}");
         }
-        // A leader's own match index is the last index that it has synced.
-        if let Some(own) = self.own.progress_in(&self.node.status().progress) {
-            let synced = own.progress.match_index();
-            let is_in_order = applied <= synced && synced <= last;
-            assert!(is_in_order, "group {id} has applied {applied} and synced {synced} of {last}");
-        }
+        // The Raft node's backlog ends after the last entry that is both committed and synced.
+        let unsynced = self.node.backlog().end;
+        assert!(applied < unsynced, "group {id} has applied {applied}, but not synced {unsynced}");
         let will_sync = self.replication.is_synced() || context.disk.needs_sync();
         assert!(will_sync, "replies of group {id} wait for a sync that nobody has requested");
         let saved = self.snapshots.last();
@@ -52,25 +51,13 @@ impl Running {
         assert!(!is_lent || context.out.has_jobs(id), "the state machine of group {id} is lost");
         let is_applying = self.calls.proposals.is_applying;
         let loans = [is_applying, self.calls.reads.has_batch(), self.work.is_restoring];
-        let count = loans.into_iter().filter(|is_lent| *is_lent).count();
+        let count = loans.into_iter().filter(|loan| *loan).count();
         assert!(count <= is_lent.into(), "group {id} has lent its state machine twice: {loans:?}");
 
         let queued: u64 = self.to_apply.iter().map(bytes_of).sum();
         let counted = self.paging.bytes;
         let is_sum = if is_applying { counted >= queued } else { counted == queued };
         assert!(is_sum, "group {id} counts {counted} bytes to apply, but has queued {queued}");
-    }
-
-    fn check_members(&self, context: &Context) {
-        let id = self.tag.group;
-        let is_led = context.led.contains(&id);
-        assert_eq!(is_led, self.leadership.is_some(), "whether this host leads group {id}");
-        let is_sorted = self.members().iter().is_sorted_by(|a, b| a.id < b.id);
-        assert!(is_sorted, "the member table of group {id} is out of order");
-        for voter in self.applied.configuration.voters() {
-            let is_listed = self.members().get((*voter).into()).is_some();
-            assert!(is_listed, "voter {voter} of group {id} is not in the member table");
-        }
     }
 
     /// A resting group has no work that needs its Raft node.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::engine::backups::is_stored;
 use crate::engine::context::Context;
-use crate::engine::group::Group;
+use crate::engine::group::{Group, Running};
 use crate::engine::id_map::IdMap;
 use crate::engine::ids::GroupId;
 use crate::types::error::Error;
@@ -47,6 +47,10 @@ pub(super) struct Groups {
 impl Groups {
     pub(super) fn get(&self, id: GroupId) -> Option<&Group> {
         self.all.get(&id).map(|slot| &slot.group)
+    }
+
+    pub(super) fn running(&self, id: GroupId) -> Option<&Running> {
+        self.get(id)?.running()
     }
 
     pub(super) fn ids(&self) -> Vec<GroupId> {
