@@ -316,7 +316,7 @@ MISTAKES = [
      "it.follows_crash && last", "!it.follows_crash && last"),
     ("an idle host keeps its spare log files", "large-volume", "host/space.rs",
      "is_idle && self.context.disk", "is_idle && false && self.context.disk"),
-    ("a group keeps its turn after it has restored a snapshot", "many-groups",
+    ("a group keeps its permit after it has restored a snapshot", "many-groups",
      "group/running/machine.rs", "context.restores.end(self.tag.group);", ""),
     ("a host forgets the snapshots that wait to be sent", "many-groups", "snapshots/outgoing.rs",
      "if orders.is_empty() {", "if true {"),

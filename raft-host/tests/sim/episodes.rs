@@ -179,7 +179,7 @@ impl Simulator {
         answer: &Answer,
     ) {
         let Some(episode) = self.episode.as_mut().filter(|_| host < HOSTS) else { return };
-        let long_ago = episode.from.saturating_sub(self.plan.progress_bound() / 2);
+        let long_ago = episode.from.saturating_sub(margins::time_to_settle(&self.plan));
         let is_served = self.progress[group].served_since[host].is_some_and(|at| at <= long_ago);
         if !is_served || self.world.now < episode.from {
             return;

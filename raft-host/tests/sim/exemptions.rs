@@ -5,7 +5,7 @@
 //! |---|---|---|
 //! | [`allowed`] | the guide allows the behaviour | the page and its sentence, which a test compares |
 //! | [`margins`] | the simulator cannot tell what is right | what it cannot see |
-//! | [`known_faults`] | the engine is at fault | a run that fails without the exemption |
+//! | [`known_faults`] | the engine is at fault | a run that fails without it, if one is known |
 
 /// Behaviour that the guide (`docs/src`) allows.
 pub(crate) mod allowed {
@@ -97,6 +97,8 @@ pub(crate) mod allowed {
     /// Calls may fail during an overload, and for this long after it.
     ///
     /// > host-guarantees.md: A queued command fails with `NotAccepted` at its timeout.
+    /// > host-guarantees.md: slow or hung state machine | Not ready after 1; its own calls may time
+    /// > out.
     pub(crate) const fn recovery_from_overload(plan: &Plan) -> u64 {
         plan.call_timeout() + plan.timeout
     }
@@ -168,6 +170,7 @@ pub(crate) mod allowed {
     /// > host-guarantees.md: After a start or a sudden slowdown, each host may append 128 commands,
     /// > or eight times the number that it had in flight if that is more.
     pub(crate) fn bytes_in_flight(state: &HostState, plan: &Plan) -> u64 {
+        // One of the two batches that make up the 128 commands.
         const WINDOW: u64 = 64;
         const UNPADDED_BYTES: u64 = 80;
         let waiting = |it: &Status| it.last.saturating_sub(it.applied).min(HOSTS as u64) * WINDOW;
@@ -229,13 +232,14 @@ pub(crate) mod allowed {
     ///
     /// > host-monitoring.md: A write or sync fails. | It stops all groups and closes its
     /// > connections.
+    /// > host-guarantees.md: A full or failing disk may not store the refusal
     pub(crate) const fn has_failing_disk(state: &HostState) -> bool {
         state.may_stop
     }
 
     /// A host with a full disk may forget that it was refused as an old copy.
     ///
-    /// > log-format.md: If the reserve cannot hold a batch, the sync fails.
+    /// > host-guarantees.md: A full or failing disk may not store the refusal
     pub(crate) const fn cannot_record_refusal(state: &HostState) -> bool {
         state.is_disk_limited
     }
@@ -311,6 +315,21 @@ pub(crate) mod margins {
     /// links about every second one ends in a split vote, so the time is doubled.
     pub(crate) fn patience(plan: &Plan) -> u64 {
         plan.progress_bound() * if plan.has(Feature::SlowLinks) { 2 } else { 1 }
+    }
+
+    /// A host counts as healthy only a whole sample after its last fault, and not while a turn that
+    /// began on a slow disk still runs.
+    pub(crate) fn is_recovering(sim: &Simulator, host: usize) -> bool {
+        let state = &sim.hosts[host];
+        let last_fault = state.disturbed_at.max(state.hangs_until).max(state.applies_until);
+        last_fault + sim.sample_interval() > sim.world.now
+            || sim.world.hosts[host].busy_until > sim.world.now + sim.plan.timeout
+    }
+
+    /// A member's calls in an episode are checked only if it was healthy for this long before the
+    /// episode. It may still be catching up after an earlier fault.
+    pub(crate) const fn time_to_settle(plan: &Plan) -> u64 {
+        plan.progress_bound() / 2
     }
 
     /// A host whose latency is too high for the election timeout counts as cut off.

@@ -67,12 +67,8 @@ impl Simulator {
     pub(crate) fn is_healthy(&self, host: usize) -> bool {
         let state = &self.hosts[host];
         self.world.is_up(host)
-            && state.disturbed_at + self.sample_interval() <= self.world.now
-            && state.hangs_until.max(state.applies_until) + self.sample_interval() <= self.world.now
-            // The host must not be stuck in a long iteration of its event loop. An iteration that
-            // began on a slow disk may still be running after the disk has recovered.
-            && self.world.hosts[host].busy_until <= self.world.now + self.plan.timeout
-            && !state.may_stop
+            && !margins::is_recovering(self, host)
+            && !allowed::has_failing_disk(state)
             && !self.is_degraded(host)
     }
 

@@ -4,6 +4,7 @@
 pub(crate) mod clock;
 pub(crate) mod proposals;
 pub(crate) mod reads;
+mod waits;
 pub(crate) mod window;
 
 use std::collections::BTreeSet;
@@ -13,10 +14,11 @@ use super::formats::command::Origin;
 use super::ids::{CallId, Caller};
 use super::outbox::Outbox;
 use super::peers::Peers;
-use super::rules::waits::{Until, Waits};
+use super::rules::waits::Until;
 use crate::types::error::{Error, ErrorKind};
 use proposals::Proposals;
 use reads::Reads;
+use waits::Waits;
 
 /// The fixed number of bytes that each pending command or read counts against the memory limit, in
 /// addition to the length of the command or query.

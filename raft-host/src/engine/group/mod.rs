@@ -7,10 +7,10 @@
 
 mod closing;
 mod founder;
+mod inquiries;
 mod invariants;
 mod opening;
 mod pending_member;
-mod repairs;
 mod running;
 mod skipping;
 mod stopped;

@@ -193,7 +193,7 @@ impl Engine {
 
     fn inquire(&mut self, call: Call, purpose: Purpose) -> Result<(), Error> {
         let group = self.groups.for_call(call.group)?;
-        group.inquire(purpose, (call.caller, call.deadline), &mut self.context)
+        group.inquire(purpose, call.caller, call.deadline, &mut self.context)
     }
 
     /// Returns a group's pending calls, so that the caller can add a new call. `count` must return

@@ -22,7 +22,9 @@ impl Queue {
     }
 
     fn pop(&mut self) -> Option<GroupId> {
-        self.order.pop_front().inspect(|group| _ = self.groups.remove(group))
+        let group = self.order.pop_front()?;
+        self.groups.remove(&group);
+        Some(group)
     }
 
     fn is_empty(&self) -> bool {

@@ -9,13 +9,13 @@ use crate::engine::ids::GroupId;
 pub(crate) struct Permits {
     running: BTreeSet<GroupId>,
     waiting: Queue,
-    /// The groups whose turn has come. Only `LIMIT` groups may save (or restore) a snapshot at
-    /// once, and the others wait in a queue. `call_next` moves groups from that queue to this list.
-    /// A group must then call `begin` before the next `call_next`, or it loses its turn.
+    /// The groups that `call_next` has taken from the queue. A group must call `begin` before the
+    /// next `call_next`, or it loses its place.
     called: Vec<GroupId>,
 }
 
 impl Permits {
+    /// How many groups of a host may save a snapshot at once, and how many may restore one.
     const LIMIT: usize = 8;
 
     /// Tries to acquire a permit for `group`. On failure, queues the group and returns false.
@@ -60,12 +60,12 @@ mod tests {
 
     #[test]
     fn waiting_groups_start_in_fifo_order() {
-        let mut turns = Permits::default();
-        let begun: Vec<bool> = (1..=10).map(|id| turns.begin(GroupId(id))).collect();
+        let mut permits = Permits::default();
+        let begun: Vec<bool> = (1..=10).map(|id| permits.begin(GroupId(id))).collect();
         assert_eq!(begun.iter().filter(|has_begun| **has_begun).count(), Permits::LIMIT);
-        turns.end(GroupId(1));
-        assert!(!turns.begin(GroupId(1)));
-        assert_eq!(turns.call_next(), [GroupId(9)]);
-        assert!(turns.begin(GroupId(9)) && !turns.has_next());
+        permits.end(GroupId(1));
+        assert!(!permits.begin(GroupId(1)));
+        assert_eq!(permits.call_next(), [GroupId(9)]);
+        assert!(permits.begin(GroupId(9)) && !permits.has_next());
     }
 }

@@ -57,7 +57,7 @@ pub(crate) enum Next {
     ProposeUpgrade,
     /// Propose a `Verify` command with a new nonce, and wait.
     ProposeVerify,
-    /// Store that this command is skipped, and take the next step.
+    /// Store that this command is skipped, and call `Inquiry::skip` again.
     Skip(u64),
 }
 
@@ -68,7 +68,8 @@ pub(crate) fn not_accepted(reason: impl Into<String>) -> Next {
 impl Inquiry {
     pub(crate) const fn new(
         purpose: Purpose,
-        (caller, deadline): (Caller, Duration),
+        caller: Caller,
+        deadline: Duration,
         nonce: u64,
         began: Duration,
     ) -> Self {
@@ -115,8 +116,8 @@ impl Inquiry {
         Next::Answer(Err(context.peers.timeout_error(ErrorKind::NotAccepted, reason, silent)))
     }
 
-    /// Proposes the new state machine version once every member has reported that it supports that
-    /// version.
+    /// The next step of `upgrade`. The new version is proposed once every member has reported that
+    /// it supports that version.
     pub(crate) fn upgrade(&mut self, version: u32, facts: Facts<'_>, context: &Context) -> Next {
         if !facts.is_caught_up {
             return self.wait_for(&[], "no leader, or this member has not caught up", context);
@@ -149,8 +150,8 @@ impl Inquiry {
         self.wait_for(&routes, reason, context)
     }
 
-    /// Appends a log entry at which all members compute a digest of their state, and collects the
-    /// digests.
+    /// The next step of `verify`. All members compute a digest of their state at one log entry, and
+    /// the call compares the digests.
     pub(crate) fn verify(&mut self, facts: Facts<'_>, context: &Context) -> Next {
         if facts.has_old_release {
             return not_accepted(NEEDS_VERSION_TWO);
@@ -188,13 +189,14 @@ impl Inquiry {
         Next::Answer(Ok(Verification::compare(own.commands, &digests).encode()))
     }
 
-    /// Durably records that the failing command must be skipped, and then notifies the other
-    /// members. Refuses if any member has already applied the command. `failed` is the command at
-    /// which this member has stopped, and `own` is its history.
+    /// The next step of `skip_command`. The skip is stored unless a member has applied the command,
+    /// and the other members are then notified. `failed` is the command at which this member has
+    /// stopped, and `own` is its history.
     pub(crate) fn skip(
         &mut self,
         command: u64,
-        (failed, own): (Option<u64>, History),
+        failed: Option<u64>,
+        own: History,
         others: Vec<Route>,
         context: &Context,
     ) -> Next {

@@ -45,10 +45,10 @@ pub(crate) fn cure_for_lost(version: Version) -> &'static str {
 }
 
 impl Invitations {
-    /// Invites hosts to join the group, and asks each one which data folder it will use. The host
-    /// of a new member gets an invitation. So does a host that has lost its data folder, once
-    /// `add_member` is called for it again. A new member on that host then replaces the old one.
-    /// Until that call, this method only warns about the lost folder.
+    /// Returns the invitations and warnings of this tick. The host of a new member gets an
+    /// invitation. So does a host that has lost its data folder, once `add_member` is called for it
+    /// again. A new member on that host then replaces the old one. Until that call, the lost folder
+    /// causes only a warning.
     pub(crate) fn tick(&mut self, group: &GroupView<'_>, directory: &Directory) -> Vec<Action> {
         let state = &group.applied.state;
         let staying = group.members.iter().filter(|it| !it.is_own && it.member.leaving.is_none());
@@ -86,6 +86,7 @@ impl Invitations {
         actions.collect()
     }
 
+    /// Handles the response to an invitation: an acceptance, or the reason for a refusal.
     pub(crate) fn on_answer(
         &mut self,
         sender: Endpoint,

@@ -1,8 +1,7 @@
 //! Rules of a running member. Each rule is a type with its own state. It gets the facts that it
 //! needs, and returns what to do; the module `group` collects the facts and does it.
 //!
-//! A rule cannot reach a member's Raft node or storage, and can only read the host's `Context`. So
-//! it can be read, and changed, without knowing the other rules.
+//! A rule cannot reach a member's Raft node or storage, and can only read the host's `Context`.
 
 pub(crate) mod digests;
 pub(crate) mod inquiries;

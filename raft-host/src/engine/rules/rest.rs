@@ -1,9 +1,8 @@
 //! Lets an idle group rest (quiesce). The group's Raft node gets no ticks, so it sends no
 //! heartbeats and starts no election. The pings between hosts replace the heartbeats.
 //!
-//! The leader decides when an idle group rests (stops ticking), and notifies its followers. Resting
-//! is always safe: no read or vote relies on it. For liveness, every follower must wake when it
-//! loses its leader:
+//! The leader decides when the group rests, and notifies its followers. Resting is always safe: no
+//! read or vote relies on it. For liveness, every follower must wake when it loses its leader:
 //!
 //! * If the leader's process exits, restarts, or hangs on its disk, the followers' connections to
 //!   it close or go silent. Any such change wakes the idle groups that use the connection.
@@ -13,6 +12,9 @@
 //!   it does no harm if the leader's `Rest` frame, which announces that the group is idle, is lost.
 //! * A member that has just started may not know the leader. So even an idle leader periodically
 //!   sends a heartbeat to each unresponsive member whose host is live.
+//!
+//! A removed member gets no heartbeats either. So this rule, which knows how long the leader has
+//! been silent, also decides when a follower asks whether it was removed.
 
 use std::time::Duration;
 
@@ -149,7 +151,8 @@ impl Rest {
     pub(crate) fn on_rest(
         &mut self,
         from: MemberId,
-        (term, index): (u64, Index),
+        term: u64,
+        index: Index,
         node: BasicStatus,
         context: &Context,
     ) {
@@ -258,8 +261,10 @@ impl Rest {
         let absent = group.members.iter().filter(|it| it.health == Health::NotRunning);
         let absent: Vec<_> = absent.filter_map(|it| it.member.id.node()).collect();
         let next = context.after_timeouts(PROBE_ELECTION_TIMEOUTS);
-        let is_due = self.next_probe.take_if(|at| *at <= context.now()).is_some();
-        self.next_probe = absent.first().map(|_| self.next_probe.unwrap_or(next));
+        let is_due = self.next_probe.is_some_and(|at| at <= context.now());
+        if is_due || self.next_probe.is_none() || absent.is_empty() {
+            self.next_probe = absent.first().map(|_| next);
+        }
         if is_due { absent } else { Vec::new() }
     }
 

@@ -94,16 +94,19 @@ impl Skips {
         must_drop.then(|| self.commands.iter().copied().filter(|it| !is_lost(it)).collect())
     }
 
-    /// Compares another member's history with this member's. Returns the commands that this member
-    /// must now skip too. The caller stores them, and then calls [`Self::note_if_same`].
+    /// Compares this member's history with another's, each given with its host. Returns the
+    /// commands that this member must now skip too. The caller stores them, and then calls
+    /// [`Self::note_if_same`].
     ///
     /// # Errors
     /// Returns a warning if one of the two members has applied a command that the other skips.
     pub(crate) fn compare(
         &mut self,
-        ours @ (_, own): (HostId, &History),
-        theirs @ (_, other): (HostId, &History),
+        ours: (HostId, &History),
+        theirs: (HostId, &History),
     ) -> Result<Vec<u64>, String> {
+        let own = ours.1;
+        let other = theirs.1;
         let conflict = |(skipper, skipping): (HostId, &History),
                         (applier, applying): (_, &History)| {
             let command =
@@ -119,11 +122,9 @@ impl Skips {
             return Err(reason);
         }
         self.note_if_same(other);
-        // An operator can order that a command is skipped instead of applied. Members copy such
-        // orders from each other. But a member must not skip a command that it has applied before:
-        // its state may contain the effect. While it replays its log after a restart, it cannot
-        // tell whether it did. So copy the orders only once this member has applied all committed
-        // entries.
+        // A member must not skip a command that it has applied before: its state may contain the
+        // effect. While it replays its log after a restart, it cannot tell whether it did. So adopt
+        // new commands only once this member has applied all committed entries.
         let is_new = |command: &u64| own.is_idle && !self.commands.contains(command);
         Ok(other.skipped.iter().copied().filter(is_new).collect())
     }
@@ -132,6 +133,50 @@ impl Skips {
     pub(crate) fn note_if_same(&mut self, other: &History) {
         if self.commands == other.skipped {
             self.compared.insert(other.member, true);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const OTHER: MemberId = MemberId(2);
+
+    /// Compares the lists of two members that have applied the commands up to `commands`.
+    fn compare(
+        skips: &mut Skips,
+        theirs: &[u64],
+        commands: u64,
+        is_idle: bool,
+    ) -> Option<Vec<u64>> {
+        let own =
+            History { member: MemberId(1), commands, is_idle, skipped: skips.commands.clone() };
+        let other = History { member: OTHER, commands, is_idle: true, skipped: theirs.to_vec() };
+        skips.compare((HostId(1), &own), (HostId(2), &other)).ok()
+    }
+
+    #[test]
+    fn a_later_command_is_adopted_only_by_an_idle_member() {
+        assert_eq!(compare(&mut Skips::default(), &[5], 4, true), Some(vec![5]));
+        assert_eq!(compare(&mut Skips::default(), &[5], 4, false), Some(vec![]));
+    }
+
+    #[test]
+    fn members_agree_only_once_their_lists_are_equal() {
+        let mut skips = Skips::new(vec![5]);
+        compare(&mut skips, &[], 4, true);
+        assert!(!skips.is_agreed_with(OTHER) && !skips.disagrees_with(OTHER));
+        compare(&mut skips, &[5], 4, true);
+        assert!(skips.is_agreed_with(OTHER));
+    }
+
+    #[test]
+    fn a_command_that_one_member_applied_and_the_other_skips_is_a_conflict() {
+        for (ours, theirs) in [(vec![5], vec![]), (vec![], vec![5])] {
+            let mut skips = Skips::new(ours);
+            assert_eq!(compare(&mut skips, &theirs, 5, true), None);
+            assert!(skips.disagrees_with(OTHER));
         }
     }
 }

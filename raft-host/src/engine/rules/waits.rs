@@ -10,17 +10,11 @@ use super::replies::{Confirmation, Replies};
 use super::view::GroupView;
 use crate::engine::formats::Version;
 use crate::engine::ids::{Caller, HostId, MemberId};
-use crate::engine::outbox::Outbox;
 use crate::engine::peers::Peers;
 use crate::engine::peers::directory::Directory;
 use crate::engine::snapshots::schedule::Schedule;
-use crate::engine::state::members::Members;
 use crate::types::error::{Answer, Error, ErrorKind, number_answer};
 use crate::types::status::Health;
-
-/// The waiting calls of a group, oldest first.
-#[derive(Debug)]
-pub(crate) struct Waits(Vec<Wait>);
 
 /// A call that waits until the group satisfies a condition.
 #[derive(Clone, Copy, Debug)]
@@ -61,56 +55,8 @@ pub(crate) struct Facts<'a> {
     pub(crate) is_synced: bool,
     pub(crate) leader: Option<HostId>,
     pub(crate) is_leader: bool,
-    /// The term that `watch_leadership` returns.
+    /// What `watch_leadership` returns: the term in which this member leads, or else zero.
     pub(crate) watched_term: u64,
-}
-
-impl Waits {
-    pub(crate) const NONE: Self = Self(Vec::new());
-
-    pub(crate) fn push(&mut self, wait: Wait) {
-        self.0.push(wait);
-    }
-
-    pub(crate) fn iter(&self) -> std::slice::Iter<'_, Wait> {
-        self.0.iter()
-    }
-
-    pub(crate) const fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    pub(crate) fn any(&self, is_wanted: impl Fn(Until) -> bool) -> bool {
-        self.iter().any(|wait| is_wanted(wait.until))
-    }
-
-    /// Completes each call for which `answer` returns a result.
-    pub(crate) fn finish(&mut self, out: &mut Outbox, answer: impl Fn(&Wait) -> Option<Answer>) {
-        self.0.retain(|wait| answer(wait).map(|answer| out.answer(wait.caller, answer)).is_none());
-    }
-
-    /// Completes the calls that wait for exactly this condition.
-    pub(crate) fn answer(&mut self, until: Until, answer: &Answer, out: &mut Outbox) {
-        self.finish(out, |wait| (wait.until == until).then(|| answer.clone()));
-    }
-
-    /// Removes and returns the caller that is waiting for the group to open, if there is one.
-    pub(crate) fn take_opener(&mut self) -> Option<Caller> {
-        let place = self.iter().position(|wait| wait.until == Until::Restored)?;
-        Some(self.0.remove(place).caller)
-    }
-
-    /// The member that should lead, according to the latest call that asks for a transfer.
-    pub(crate) fn wanted_leader(&self, members: &Members) -> Option<MemberId> {
-        self.iter().rev().find_map(|wait| match wait.until {
-            Until::Leads(host) => members.staying(host).map(|member| member.id),
-            _ => None,
-        })
-    }
-
-    pub(crate) fn shrink(&mut self) {
-        self.0.shrink_to_fit();
-    }
 }
 
 impl Wait {

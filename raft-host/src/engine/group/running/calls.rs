@@ -1,5 +1,5 @@
-//! Starts and completes the calls that wait for a condition, as `rules::waits` decides. Also times
-//! out all calls, and explains why.
+//! Starts and completes the calls that wait for a condition, as `rules::waits` decides, and
+//! exchanges the confirmations that some of them need. Also times out all calls, and explains why.
 
 use std::time::Duration;
 

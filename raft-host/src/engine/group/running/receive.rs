@@ -56,12 +56,7 @@ impl Running {
             }
             GroupFrame::Rest { term, index } => {
                 if let Some(from) = self.member_at(sender.endpoint) {
-                    self.rest.on_rest(
-                        from,
-                        (term, Index(index)),
-                        self.node.basic_status(),
-                        context,
-                    );
+                    self.rest.on_rest(from, term, Index(index), self.node.basic_status(), context);
                 }
             }
             GroupFrame::Skips { history, is_answer } => {

@@ -19,6 +19,7 @@ use crate::types::error::{Answer, Error};
 /// members, in order to upgrade the state machine, verify the members' states or skip a failing
 /// command.
 const MAX_INQUIRIES: usize = 16;
+
 impl Group {
     /// Begins a call that first queries all members: upgrading the state machine, verifying the
     /// members' states, or skipping a failing command.
@@ -29,7 +30,8 @@ impl Group {
     pub(crate) fn inquire(
         &mut self,
         purpose: Purpose,
-        call: (Caller, Duration),
+        caller: Caller,
+        deadline: Duration,
         context: &mut Context,
     ) -> Result<(), Error> {
         if self.inquiries.len() >= MAX_INQUIRIES {
@@ -39,7 +41,13 @@ impl Group {
             );
             return Err(Error::not_accepted(reason));
         }
-        self.inquiries.push(Inquiry::new(purpose, call, context.random(), context.now()));
+        self.inquiries.push(Inquiry::new(
+            purpose,
+            caller,
+            deadline,
+            context.random(),
+            context.now(),
+        ));
         Ok(())
     }
 
@@ -135,7 +143,7 @@ impl Group {
         if let Purpose::Skip(command) = inquiry.purpose {
             return match self.stopped().filter(|_| is_open) {
                 Some(it) => {
-                    inquiry.skip(command, (it.failed_command, it.history()), it.routes(), context)
+                    inquiry.skip(command, it.failed_command, it.history(), it.routes(), context)
                 }
                 None => not_accepted(
                     "this member has not stopped at a command: skip the command on a member that \
