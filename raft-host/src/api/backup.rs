@@ -8,8 +8,8 @@ use std::time::Duration;
 use crate::api::group::Group;
 use crate::engine::{BackupSlot, OperationKind, Reader, Source, panic_text};
 use crate::runtime::Link;
-use crate::runtime::calls::{Callback, check_may_wait};
-use crate::runtime::pending::Pending;
+use crate::runtime::calls::Callback;
+use crate::runtime::pending::{Pending, blocking};
 use crate::types::error::{Answer, Error};
 use crate::types::lock;
 
@@ -43,8 +43,7 @@ impl Group {
     /// the disk or `out` fails. Discard the partial output after an error. The call can always be
     /// retried.
     pub fn backup(&self, out: &mut dyn Write) -> Result<u64, Error> {
-        check_may_wait()?;
-        let source = Pending::of(|callback| self.open_source(callback)).wait()?;
+        let source = blocking(|| Pending::of(|callback| self.open_source(callback)))?;
         copy(source, out, &self.link)
     }
 

@@ -1,5 +1,5 @@
 //! A separate run with so many groups that their snapshots wait in the hosts' queues. Hosts crash
-//! and fall behind in all groups at once, and close groups that wait or have their turn.
+//! and fall behind in all groups at once, and close groups that wait or hold a permit.
 //!
 //! It checks the guide's limits on concurrent saves and restores, and each group's `History`. At
 //! the end no call may still wait, and every member must serve the latest write.
@@ -307,7 +307,9 @@ impl Harness for Crowd {
         );
     }
 
-    fn after_turn(&mut self, _host: usize) {}
+    fn after_turn(&mut self, host: usize) {
+        self.world.hosts[host].engine().inspect(|engine| engine.check_invariants());
+    }
 
     fn after_step(&mut self) {
         failure::resume();

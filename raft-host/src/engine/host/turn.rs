@@ -10,7 +10,7 @@ use crate::engine::commands::clock;
 use crate::engine::context::Context;
 use crate::engine::environment::Environment;
 use crate::engine::failure::Failure;
-use crate::engine::group::Running;
+use crate::engine::group::{Group, Running};
 use crate::engine::peers::Clocks;
 use crate::engine::shared_status::Contacts;
 
@@ -97,7 +97,7 @@ impl Engine {
         // iteration.
         self.take_requests(env);
         for id in self.to_open.drain(..self.to_open.len().min(GROUPS_PER_TURN)) {
-            self.groups.touch(id).into_iter().for_each(|group| group.admit_opening());
+            self.groups.touch(id).into_iter().for_each(Group::admit_opening);
         }
         self.groups.each_active(|group| {
             group.advance(&mut self.context);

@@ -35,13 +35,8 @@ impl Running {
         let micros = |time: Duration| time.as_nanos().div_ceil(1000).try_into().unwrap_or(u64::MAX);
         let deadline = deadline.map(micros);
         if deadline != self.deadline_timer.deadline {
-            let now = Duration::ZERO;
-            self.deadline_timer = DeadlineTimer {
-                deadline,
-                repeat_after: now,
-                attempts: 0,
-                alarm: deadline.and(Some(now)),
-            };
+            let alarm = deadline.and(Some(Duration::ZERO));
+            self.deadline_timer = DeadlineTimer { deadline, alarm, ..DeadlineTimer::default() };
         }
     }
 

@@ -309,9 +309,13 @@ impl Running {
             let own = self.own;
             let host = context.host().0.to_le_bytes();
             let answer = number_answer(own.0);
-            let calls = &mut self.calls;
-            calls.proposals.answer_in_flight(Kind::RemoveMember, &host, &answer, &mut context.out);
-            calls.waits.answer(Until::Removed(own), &answer, &mut context.out);
+            self.calls.proposals.answer_in_flight(
+                Kind::RemoveMember,
+                &host,
+                &answer,
+                &mut context.out,
+            );
+            self.calls.waits.answer(Until::Removed(own), &answer, &mut context.out);
         }
         (self.calls, self.machine)
     }
