@@ -69,7 +69,7 @@ MISTAKES = [
      "space::a_leader_with_a_full_disk_abort", "host/space.rs", "self.end_useless_transfers(env);",
      "let _ = env;"),
     ("a host with no disk space left keeps its spare log files",
-     "space::a_host_reuses_its_log_files", "host/space.rs",
+     "space::a_host_deletes_spare_log_files_after", "host/space.rs",
      "if is_exhausted { 0 } else { budget::spare_files(&usage, options) }", "8"),
     ("a host with a full disk keeps a partly received, abandoned snapshot",
      "space::a_host_with_a_full_disk_deletes", "host/space.rs", "std::time::Duration::ZERO",
