@@ -39,9 +39,9 @@ impl Group {
     /// ```
     ///
     /// # Errors
-    /// Returns the same errors as [`read`](Self::read), and [`ErrorKind::NotAccepted`] when `save`,
-    /// the disk or `out` fails. Discard the partial output after an error. The call can always be
-    /// retried.
+    /// Returns the same errors as [`read`](Self::read), and
+    /// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) when `save`, the disk or `out`
+    /// fails. Discard the partial output after an error. The call can always be retried.
     pub fn backup(&self, out: &mut dyn Write) -> Result<u64, Error> {
         let source = blocking(|| Pending::of(|callback| self.open_source(callback)))?;
         copy(source, out, &self.link)

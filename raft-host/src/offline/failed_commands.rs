@@ -72,8 +72,9 @@ pub fn skipped_commands(folder: &Folder, group: u64) -> Result<Vec<u64>, Error> 
 /// messages.
 ///
 /// # Errors
-/// Fails if the log cannot be read or written. Fails with [`ErrorKind::NotAccepted`] if the member
-/// has not stopped at the command with this index.
+/// Fails if the log cannot be read or written. Fails with
+/// [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if the member has not stopped at the
+/// command with this index.
 pub fn skip_command(folder: &Folder, group: u64, index: u64) -> Result<(), Error> {
     let storage = folder.group(group)?;
     let Repairs { skipped, failed } = Repairs::read(&storage)?;

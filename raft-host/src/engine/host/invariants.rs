@@ -21,7 +21,8 @@ impl Engine {
     #[doc(hidden)]
     pub fn check_invariants(&self) {
         let visits = self.groups.len() as u64 + self.pending_calls();
-        if mix(self.context.now().as_nanos() as u64) % (visits / VISITS_PER_TURN + 1) > 0 {
+        let draw = mix(self.context.now().as_nanos() as u64);
+        if !draw.is_multiple_of(visits / VISITS_PER_TURN + 1) {
             return;
         }
         let groups = self.groups.ids().into_iter().filter_map(|id| self.groups.get(id));

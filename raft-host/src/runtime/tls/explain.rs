@@ -92,7 +92,7 @@ fn date(time: UnixTime) -> String {
     let mut year = 1970u64;
     let mut month = 1;
     loop {
-        let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
+        let is_leap = year.is_multiple_of(if year.is_multiple_of(100) { 400 } else { 4 });
         let in_month = match month {
             2 => 28 + u64::from(is_leap),
             4 | 6 | 9 | 11 => 30,

@@ -110,7 +110,7 @@ impl Running {
             }
             match refusal {
                 Some(reason) => {
-                    proposals.refuse_queue(&Error::not_accepted(reason), &mut context.out)
+                    proposals.refuse_queue(&Error::not_accepted(reason), &mut context.out);
                 }
                 None => self.timers.propose_after = context.now() + context.tick(),
             }
