@@ -148,6 +148,16 @@ pub(crate) mod allowed {
         metrics.is_space_short
     }
 
+    /// An idle host may delete spare files in several rounds, at most one for each of its files.
+    /// The sync that ends a round can copy old entries, and so turn further files into spares.
+    ///
+    /// > log-format.md: One sync copies at most one file's worth
+    /// > log-format.md: It deletes them first when space is short, and when its log has hardly
+    /// > grown for ten election timeouts.
+    pub(crate) fn rounds_to_delete_spare_files(sim: &Simulator, host: usize) -> u64 {
+        sim.world.hosts[host].disk.used() / SEGMENT_BYTES
+    }
+
     /// A disk may stay full while its host is unwell, or has a group that does not run.
     ///
     /// > deployment.md: A closed, stopped or hung group takes no snapshots: add its log to S.

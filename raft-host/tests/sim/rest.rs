@@ -7,6 +7,7 @@ use raftcore_host::engine::OperationKind;
 use raftcore_host::testing::parts::Harness;
 
 use crate::clients::Call;
+use crate::exemptions::allowed;
 use crate::failure::check;
 use crate::plan::Feature;
 use crate::simulator::{Event, GROUPS, HOSTS, Simulator, seconds, trace};
@@ -133,6 +134,14 @@ impl Simulator {
         let all = (0..HOSTS).flat_map(|host| (0..GROUPS).map(move |group| (host, group)));
         let members: Vec<_> = all.filter(is_member).collect();
         self.run_for(self.plan.progress_bound());
+        for &(host, _) in &members {
+            for _ in 0..allowed::rounds_to_delete_spare_files(self, host) {
+                if self.spare_files(host) == 0 {
+                    break;
+                }
+                self.run_for(11 * self.plan.timeout);
+            }
+        }
         let operations = |this: &Self| -> Vec<u64> {
             members.iter().map(|(host, _)| this.world.hosts[*host].disk.operations()).collect()
         };
