@@ -1597,7 +1597,7 @@ typedef struct raftcore_group_state {
     uint64_t commands;
     /// The group's members.
     raftcore_members members;
-    /// Before the group's first start: the initial members that have not responded yet.
+    /// Before the group's first start: the hosts that have not responded yet.
     raftcore_ids waits_for;
     /// The reason why the group has stopped on this host; NULL if it has not stopped.
     const char *stopped;

@@ -39,7 +39,8 @@ pub struct GroupUsage {
     /// The size of the log entries that the snapshot covers but that are not compacted yet, in
     /// bytes.
     pub covered: u64,
-    /// The size of the log entries that the snapshot does not cover, in bytes.
+    /// The size of the committed entries that the snapshot does not cover, in bytes. Uncommitted
+    /// entries are left out: room that was kept for them could prevent their own commit.
     pub uncovered: u64,
 }
 
@@ -68,7 +69,7 @@ impl GroupUsage {
         let snapshot = group.snapshot.as_ref().map_or(0, |stored| stored.bytes);
         let mut usage = Self { id, snapshot, ..Self::default() };
         let end = group.snapshot_index().0 + 1;
-        for run in &group.runs {
+        for run in group.runs.iter().take_while(|run| run.first <= group.hard_state.commit.0) {
             let sum = if run.end() <= end { &mut usage.covered } else { &mut usage.uncovered };
             *sum += u64::from(run.bytes);
         }
@@ -122,6 +123,13 @@ impl Folder {
     #[must_use]
     pub fn usage(&self) -> Usage {
         self.shared.usage()
+    }
+
+    /// The free disk space in bytes, if known.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn free_bytes(&self) -> Option<u64> {
+        self.shared.disk.free_bytes()
     }
 
     /// How many bytes the next sync can write without needing free disk space.

@@ -41,8 +41,8 @@ type Status struct {
 	// Commands is the number of commands applied since the group was created.
 	Commands uint64
 	Members  []Member
-	// WaitsFor lists the initial members that have not responded yet, while the group is waiting to
-	// start for the first time.
+	// WaitsFor lists the hosts that have not responded yet, while the group is waiting to start
+	// for the first time.
 	WaitsFor []uint64
 	// Stopped is the reason why this host's member of the group has stopped. It is empty if the
 	// member has not stopped.

@@ -68,8 +68,7 @@ value! {
         commands: u64,
         /// The members, sorted by member number.
         members: Many<MemberStatus>,
-        /// The initial members whose response a new group is still waiting for before it first
-        /// starts.
+        /// The hosts whose response a new group is still waiting for before it first starts.
         waits_for: Many<u64>,
         /// The reason why this host has stopped running the group, or None if it has not stopped.
         stopped: Option<String>,
@@ -128,8 +127,8 @@ value! {
         host: Option<u64>,
         /// The term of the leader.
         term: Option<u64>,
-        /// The hosts that are voters. In a "waits" event, this field instead lists the initial
-        /// members that have not responded yet.
+        /// The hosts that are voters. In a "waits" event, this field instead lists the hosts
+        /// that have not responded yet.
         voters: Many<u64>,
         /// The hosts that are learners.
         learners: Many<u64>,

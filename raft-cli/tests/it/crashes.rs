@@ -12,12 +12,16 @@ use crate::support::Site;
 const CRASHED: i32 = 9;
 
 /// A stateless state machine that exits the process when it applies the given command.
+/// The command "slow" takes longer than a host applies commands one by one after a crash.
 struct Fatal(String);
 
 impl StateMachine for Fatal {
     fn apply(&mut self, command: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
         if command == self.0.as_bytes() {
             std::process::exit(CRASHED);
+        }
+        if command == b"slow" {
+            std::thread::sleep(std::time::Duration::from_millis(2100));
         }
         Ok(Vec::new())
     }
@@ -106,10 +110,10 @@ fn an_entry_cannot_be_skipped_if_the_host_crashes_at_varying_entries() {
 #[test]
 fn the_first_crash_in_a_long_log_does_not_identify_the_fatal_entry() {
     let site = Site::new(2);
-    let commands = format!("{}a;poison;{}", "a ".repeat(10_000), "b;".repeat(20));
+    let commands = format!("slow a;poison;{}", "b;".repeat(20));
     assert!(!run(&site, "none", &commands));
     assert!(run(&site, "poison", "") && run(&site, "poison", ""));
-    site.expect(1, "log show 1").says("has crashed once during command 10002");
+    site.expect(1, "log show 1").says("has crashed once during command 3");
     assert!(run(&site, "poison", ""));
     assert_eq!(site.expect(0, "log show 1 --raw").bytes, b"poison");
 }

@@ -89,6 +89,13 @@ impl Context {
         self.election_timeout() / TICKS_PER_ELECTION
     }
 
+    /// The longest that committed entries should wait to be applied. It leaves room for a
+    /// second batch, a long command and a `save` before a member is behind, or a call is late.
+    pub(crate) fn target_wait(&self) -> Duration {
+        let target = (self.election_timeout() / 5).min(self.settings.options.timeout / 10);
+        target.max(Duration::from_millis(1))
+    }
+
     pub(crate) fn has_just_resumed(&self) -> bool {
         self.resumed.is_some_and(|at| self.now() < at + self.election_timeout())
     }

@@ -78,6 +78,8 @@ struct State {
     /// Whether a thread was woken or started, and has not looked for work yet.
     is_worker_starting: bool,
     is_watch_asleep: bool,
+    /// Whether the last attempt to start a thread has failed.
+    lacks_thread: bool,
 }
 
 /// A period in which the thread that normally runs the engine runs application tasks instead. The
@@ -185,6 +187,7 @@ impl Pool {
         } else if state.threads < MAX_THREADS {
             link.spawn(ThreadKind::Pool, |link| link.pool.work(link))?;
             state.threads += 1;
+            state.lacks_thread = false;
         } else {
             return Ok(());
         }
@@ -192,10 +195,15 @@ impl Pool {
         Ok(())
     }
 
-    /// Like `wake_worker`, but ignores errors. If no thread can be started, the watchdog thread
+    /// Like `wake_worker`, but only warns if no thread can be started. The watchdog thread
     /// retries.
     fn try_wake_worker(&self, state: &mut State, link: &Arc<Link>) {
-        let _ = self.wake_worker(state, link);
+        if let Err(error) = self.wake_worker(state, link)
+            && !std::mem::replace(&mut state.lacks_thread, true)
+        {
+            let reason = format!("cannot start a thread, so slow state machines wait: {error}");
+            link.report(Event::Warning { group: 0, reason });
+        }
     }
 
     /// Runs tasks on threads other than the engine's.

@@ -38,7 +38,8 @@ pub enum Event {
     WaitsForFounders {
         /// The id of the group.
         group: u64,
-        /// The ids of the hosts that the new group waits for. All are initial members.
+        /// The ids of the hosts that the new group waits for. They are initial members, or other
+        /// connected hosts that do not respond.
         hosts: Vec<u64>,
     },
     /// The connection to a host was lost or established.

@@ -28,8 +28,8 @@ pub struct Status {
     pub commands: u64,
     /// The group's members, sorted by member number (Raft node id).
     pub members: Vec<MemberStatus>,
-    /// The hosts of the initial members that a new group is still waiting to hear from before it
-    /// can start for the first time.
+    /// The hosts that a new group is still waiting to hear from before it can start for the first
+    /// time.
     pub waits_for: Vec<u64>,
     /// The reason why the group has stopped running on this host, or `None` if it has not stopped.
     pub stopped: Option<String>,

@@ -173,6 +173,16 @@ impl Engines {
         self.settle();
     }
 
+    /// Delivers the first `count` bytes that are held back from host `from` to host `to`.
+    pub(crate) fn pass_bytes(&mut self, from: u64, to: u64, count: usize) {
+        for wire in self.wires.iter_mut().filter(|wire| (wire.from.0, wire.to.0) == (from, to)) {
+            let bytes: Vec<u8> = wire.bytes.drain(..count.min(wire.bytes.len())).collect();
+            self.sides.get_mut(&to).unwrap().engine.on_received(wire.to.1.unwrap(), &bytes);
+        }
+        self.turn(to);
+        self.settle();
+    }
+
     /// Makes the next call into a host's state machines hang. If `hangs` is false, lets the hanging
     /// call return.
     pub(crate) fn hang(&mut self, host: u64, hangs: bool) {

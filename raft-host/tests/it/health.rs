@@ -336,3 +336,48 @@ fn a_member_catches_up_after_a_crash_although_new_commits_keep_arriving() {
     std::fs::remove_dir_all(&folder).unwrap();
     assert!(status.commands > 490 && status.is_ready, "{status:?}");
 }
+
+#[test]
+fn a_member_behind_a_slow_link_is_not_ready_and_blames_no_clock() {
+    let mut engines = Engines::founded(3);
+    engines.hold(1, 3, true);
+    for tick in 0..200 {
+        engines.write(1, &"x".repeat(1000));
+        engines.run(TICK);
+        engines.pass_bytes(1, 3, 600);
+        assert!(tick < 100 || !engines.status(3).is_ready, "tick {tick}");
+    }
+    let warnings = engines.warnings(3);
+    assert!(warnings.contains("delays everything") && !warnings.contains("clock"), "{warnings}");
+    engines.hold(1, 3, false);
+    assert!(engines.run_until(|engines| engines.status(3).is_ready) <= ELECTION_TIMEOUT);
+}
+
+#[test]
+fn each_hand_over_for_slowness_doubles_the_wait_of_the_next_leader() {
+    let mut engines = Engines::founded(3);
+    // Returns after how many election timeouts the leader with a hanging `apply` is replaced.
+    let hang_leader = |engines: &mut Engines| {
+        let leader = engines.status(1).leader.unwrap();
+        engines.hang(leader, true);
+        engines.propose(leader, "x");
+        let is_replaced = |it: &Engines| it.status(leader).leader.is_some_and(|new| new != leader);
+        let took = engines.run_until(is_replaced);
+        engines.hang(leader, false);
+        engines.run(ELECTION_TIMEOUT);
+        took.as_secs()
+    };
+    assert_eq!([(); 4].map(|()| hang_leader(&mut engines)), [1 + 2, 1 + 4, 1 + 8, 1 + 16]);
+    engines.run(60 * ELECTION_TIMEOUT);
+    assert_eq!(hang_leader(&mut engines), 1 + 2);
+}
+
+#[test]
+fn an_idle_leader_notices_that_another_program_has_filled_its_disk() {
+    let mut engines = Engines::founded(3);
+    engines.fill_disk(1, true);
+    let took = engines.run_until(|engines| matches!(engines.status(1).leader, Some(2 | 3)));
+    assert!(took <= 3 * ELECTION_TIMEOUT && !engines.status(1).is_ready, "{took:?}");
+    engines.fill_disk(1, false);
+    engines.run_until(|engines| engines.status(1).is_ready);
+}

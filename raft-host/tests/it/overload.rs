@@ -31,7 +31,7 @@ fn outcomes(engines: &Engines, calls: &[Call]) -> [usize; 3] {
 }
 
 #[test]
-fn excess_commands_in_an_overload_are_refused_at_once_and_reads_continue() {
+fn excess_commands_in_an_overload_are_refused_before_their_timeout_and_reads_continue() {
     for caller in [1, 2] {
         let mut engines = slow_group();
         let (term, mut calls) = (engines.status(1).term, Vec::new());
@@ -39,20 +39,15 @@ fn excess_commands_in_an_overload_are_refused_at_once_and_reads_continue() {
             calls.extend(engines.propose_many(caller, "x", 100));
             engines.run(TICK);
         }
-        let [_, refused, _] = outcomes(&engines, &calls[calls.len() - 100..]);
-        assert!(
-            refused >= 50,
-            "only {refused} of the last 100 commands were refused within a tick"
-        );
         let read = engines.ask(3, Ask::Read(Vec::new()));
         assert!(engines.run_until(|engines| engines.answer(read).is_some()) <= ELECTION_TIMEOUT);
 
-        engines.run(CALL_TIMEOUT);
+        engines.run(CALL_TIMEOUT * 3 / 4 + ELECTION_TIMEOUT / 2);
         let [applied, _, unknown] = outcomes(&engines, &calls);
         assert_eq!((applied as u64, unknown), (engines.status(1).commands, 0));
         assert!(
-            applied >= 5500,
-            "only {applied} commands were applied, of the 6,000 that fit into 30 s"
+            applied >= 4900,
+            "only {applied} commands were applied, of the 5,000 that fit into 25 s"
         );
         assert_eq!(
             engines.status(1).term,
@@ -77,18 +72,18 @@ fn members_stay_ready_while_all_hosts_are_overloaded() {
 }
 
 #[test]
-fn a_burst_of_commands_that_can_be_applied_within_the_timeout_succeeds() {
+fn a_burst_of_commands_that_can_be_applied_within_three_quarters_of_the_timeout_succeeds() {
     let mut engines = slow_group();
-    let calls = engines.propose_many(2, "x", 3800);
+    let calls = engines.propose_many(2, "x", 2950);
     engines.run(CALL_TIMEOUT);
-    assert_eq!(outcomes(&engines, &calls), [3800, 0, 0]);
+    assert_eq!(outcomes(&engines, &calls), [2950, 0, 0]);
 }
 
 #[test]
 fn a_burst_that_begins_with_slow_commands_succeeds() {
     let mut engines = slow_group();
     let calls = engines.propose_many(1, "x", 20_000);
-    engines.run(2 * ELECTION_TIMEOUT);
+    engines.run(CALL_TIMEOUT / 2);
     (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_micros(10)));
     engines.run(2 * ELECTION_TIMEOUT);
     assert_eq!(outcomes(&engines, &calls), [20_000, 0, 0]);
@@ -103,7 +98,7 @@ fn only_a_few_commands_enter_the_log_while_the_state_machine_hangs() {
         engines.run(CALL_TIMEOUT + TICK);
     }
     engines.hang(1, false);
-    assert_eq!(engines.status(1).commands, 128);
+    assert_eq!(engines.status(1).commands, 64);
 }
 
 #[test]
@@ -213,12 +208,17 @@ fn forwarded_commands_wait_while_the_connection_is_full() {
 
 #[test]
 fn a_burst_of_commands_succeeds_despite_a_high_fixed_cost_per_batch() {
-    for millis in [300, 400, 800] {
+    // Single commands before the burst shrink the window, and do not show that their cost is fixed.
+    for (millis, singles) in [(90, 3), (150, 3), (300, 0), (300, 3), (400, 0), (800, 0), (800, 3)] {
         let mut engines = Engines::founded(3);
         (1..=3).for_each(|host| engines.set_batch_time(host, Duration::from_millis(millis)));
+        (0..singles).for_each(|_| engines.write(2, "x"));
+        // The burst begins while the state machine applies a batch of one command.
+        engines.propose(2, "x");
+        engines.run(TICK / 2);
         let calls = engines.propose_many(2, "x", 10_000);
         engines.run(CALL_TIMEOUT);
-        assert_eq!(outcomes(&engines, &calls), [10_000, 0, 0], "{millis} ms");
+        assert_eq!(outcomes(&engines, &calls), [10_000, 0, 0], "{millis} ms, {singles} singles");
     }
 }
 
@@ -226,6 +226,8 @@ fn a_burst_of_commands_succeeds_despite_a_high_fixed_cost_per_batch() {
 fn busy_group_accepts_commands_after_the_leaders_disk_full_reply_was_lost() {
     let mut engines = Engines::founded(3);
     let term = engines.status(1).term;
+    // A host's window in bytes is a part of its log and its free space.
+    engines.write(1, &format!("forget:{}", "x".repeat(200_000)));
     fill_disks(&mut engines, &[1, 3]);
     engines.run(3 * TICK);
     engines.hold(1, 2, true);
@@ -268,4 +270,86 @@ fn a_leader_repeats_its_refusal_of_a_command_after_the_connection_breaks() {
     (1..=3).for_each(|host| engines.hang(host, false));
     engines.wait(call).unwrap();
     assert_eq!(engines.commands(2), "a");
+}
+
+/// Keeps eight calls pending on `host` for this time. Returns how many have succeeded.
+fn import(engines: &mut Engines, host: u64, time: Duration, check: impl Fn(&Engines)) -> usize {
+    let end = engines.now + time;
+    let mut calls = Vec::new();
+    while engines.now < end {
+        let pending = outcomes(engines, &calls)[2] as u64;
+        (pending..8).for_each(|_| calls.push(engines.propose(host, "forget:")));
+        engines.run(TICK / 4);
+        check(engines);
+    }
+    let [succeeded, refused, _] = outcomes(engines, &calls);
+    assert_eq!(refused, 0);
+    succeeded
+}
+
+#[test]
+fn a_fast_member_does_not_outrun_the_majority() {
+    for (fast, millis) in [(1, 30), (2, 30), (1, 5)] {
+        let mut engines = Engines::founded(3);
+        (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_millis(50)));
+        engines.set_apply_time(fast, Duration::from_millis(millis));
+        import(&mut engines, fast, 8 * ELECTION_TIMEOUT, |_| {});
+        let is_ready = |engines: &Engines| assert!(engines.status(3).is_ready, "{millis} ms");
+        let count = import(&mut engines, fast, 20 * ELECTION_TIMEOUT, is_ready);
+        assert!((300..=430).contains(&count), "{count} of 400 with {millis} ms on host {fast}");
+    }
+}
+
+#[test]
+fn one_slow_follower_does_not_slow_the_majority() {
+    let mut engines = slow_group();
+    engines.set_apply_time(3, Duration::from_millis(500));
+    let count = import(&mut engines, 2, 10 * ELECTION_TIMEOUT, |_| {});
+    assert!(count >= 1500, "{count}");
+}
+
+#[test]
+fn only_a_few_bytes_enter_the_log_while_the_state_machine_hangs() {
+    let mut engines = Engines::founded(1);
+    engines.disks[&1].set_capacity(Some(4 << 20));
+    engines.write(1, &format!("forget:{}", "x".repeat(200_000)));
+    engines.hang(1, true);
+    engines.propose_many(1, &format!("forget:{}", "x".repeat(50_000)), 60);
+    engines.run(CALL_TIMEOUT + TICK);
+    engines.hang(1, false);
+    assert_eq!(engines.status(1).commands, 1 + 3, "a thirty-second of the disk");
+}
+
+#[test]
+fn changing_members_and_opening_a_session_do_not_wait_behind_the_queue() {
+    for caller in [1, 2] {
+        let mut engines = Engines::founded_with(3, 1, |it| it.max_waiting_bytes = 256 << 10);
+        (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_millis(5)));
+        engines.propose_many(caller, "x", 10_000);
+        engines.run(ELECTION_TIMEOUT);
+        let calls = engines.propose_many(caller, "x", 1000);
+        assert!(outcomes(&engines, &calls)[1] > 0, "the queue should be full");
+        let began = engines.now;
+        let session = engines.ask(caller, Ask::Propose(CommandKind::OpenSession, Vec::new()));
+        engines.add_member(caller, 4);
+        engines.wait(session).unwrap();
+        assert!(engines.now - began <= ELECTION_TIMEOUT, "{:?}", engines.now - began);
+    }
+}
+
+#[test]
+fn the_commands_of_a_host_keep_their_order_when_the_leader_is_cut_off() {
+    let mut engines = Engines::founded(3);
+    let mut calls = Vec::new();
+    for number in 0..50 {
+        if number == 5 {
+            [2, 3].into_iter().for_each(|host| engines.hold(1, host, true));
+            [2, 3].into_iter().for_each(|host| engines.hold(host, 1, true));
+        }
+        calls.push(engines.propose(3, &number.to_string()));
+        engines.run(TICK);
+    }
+    assert_eq!(outcomes(&engines, &calls), [50, 0, 0]);
+    let in_order: Vec<_> = (0..50).map(|number| number.to_string()).collect();
+    assert_eq!(engines.commands(3), in_order.join(" "));
 }

@@ -1,12 +1,15 @@
 //! Tests of disk space, in virtual time and with one volume per host. They check that hosts free
 //! disk space, and that the minimum disk size in the user guide is enough.
 
+use std::sync::Arc;
+
 use raftcore_host::engine::{Ask, CommandKind, Job, OperationKind, Reader};
-use raftcore_host::{Answer, ErrorKind, Health, Options};
+use raftcore_host::{Answer, ErrorKind, FirstStart, Health, Options};
 use raftcore_log::{Disk, SimDisk};
 
 use crate::engines::{Engines, TICK};
 use crate::pair::ELECTION_TIMEOUT;
+use crate::probe::Probe;
 
 const KIB: u64 = 1024;
 const FILE: u64 = 32 * KIB;
@@ -437,10 +440,8 @@ fn a_disk_that_stays_full_causes_no_false_reports_of_free_space_or_stuck_timers(
 fn a_disk_that_has_space_only_for_a_moment_still_counts_as_full() {
     let mut load = Load::new(1, 1, small_files);
     load.fill_from_outside();
-    let before = load.disk(1).used();
     load.disk(1).set_capacity(None);
-    load.engines.run_until(|engines| engines.disks[&1].used() != before);
-    load.engines.run(ELECTION_TIMEOUT / 2);
+    load.engines.run(TICK + ELECTION_TIMEOUT / 2);
     assert_eq!(load.count_warnings(1, "has space again"), 0);
     load.engines.run(ELECTION_TIMEOUT);
     assert_eq!(load.count_warnings(1, "has space again"), 1);
@@ -678,4 +679,92 @@ fn a_failed_sync_after_deleting_spare_files_stops_the_host() {
         "the member reports itself ready although its log has stopped; the next write returned \
          {write:?}"
     );
+}
+
+/// Lets host 1 append large entries while host 2, the only other voter, is down. Then starts host 2
+/// on a disk of this size.
+fn return_to_uncommitted_entries(load: &mut Load, entries: u64, volume: u64) {
+    load.engines.stop(2);
+    let command = format!("forget:{}", "x".repeat(FILE as usize / 2));
+    (0..entries).for_each(|_| _ = load.engines.propose(1, &command));
+    load.engines.run(3 * ELECTION_TIMEOUT);
+    assert!(load.engines.status(1).last >= load.engines.status(1).commit + entries);
+    load.disk(2).set_capacity(Some(volume));
+    load.engines.start(2);
+    load.engines.run_until(|it| it.status(1).commit == it.status(1).last);
+}
+
+#[test]
+fn no_room_is_kept_for_a_snapshot_of_uncommitted_entries() {
+    let mut load = Load::new(2, 1, small_files);
+    return_to_uncommitted_entries(&mut load, 20, 16 * FILE);
+    assert!(!load.warnings(2).iter().any(|it| it == "the disk is full"), "{:#?}", load.warnings(2));
+    load.engines.write(1, "x");
+}
+
+#[test]
+fn entries_that_a_commit_needs_may_take_the_room_for_the_next_snapshot() {
+    let mut load = Load::new(2, 1, small_files);
+    load.fill_first_group();
+    for _ in 0..2 {
+        load.engines.write(1, "x");
+        let snapshot = load.engines.operate(2, OperationKind::Snapshot);
+        load.engines.wait(snapshot).unwrap();
+    }
+    let volume = load.disk(2).used() + STATE + FILE;
+    return_to_uncommitted_entries(&mut load, 16, volume);
+}
+
+#[test]
+fn a_full_host_writes_no_bookkeeping_and_blocks_no_group_of_other_hosts() {
+    let mut load = Load::new(3, 1, small_files);
+    load.engines.fill_disk(3, true);
+    load.write(1);
+    load.engines.run(10 * ELECTION_TIMEOUT);
+    let syncs = |load: &Load| load.engines.sides[&3].outside.metrics.log.syncs;
+    let before = syncs(&load);
+    for _ in 0..20 {
+        load.engines.write(1, "forget:");
+        load.engines.run(ELECTION_TIMEOUT);
+    }
+    assert_eq!(syncs(&load), before);
+
+    let pair = [1, 2].map(|host| (host, format!("host-{host}:1")));
+    for host in [1, 2] {
+        let (machine, members) = (Probe::boxed(&Arc::default()), Some(pair.clone().into()));
+        load.engines.operate_in(2, host, OperationKind::Open { machine, members });
+    }
+    load.try_set(2, 0).unwrap();
+}
+
+#[test]
+fn a_new_group_names_a_connected_host_that_does_not_respond() {
+    let mut engines = Engines::founded_with(2, 1, |it| it.first_start = FirstStart::Auto);
+    let (machine, members) = (Probe::boxed(&Arc::default()), [(1, "host-1:1".to_owned())].into());
+    engines.during_one_turn(2, |engines| {
+        engines.operate_in(2, 1, OperationKind::Open { machine, members: Some(members) });
+        engines.run(2 * ELECTION_TIMEOUT);
+        assert_eq!(engines.sides[&1].outside.metrics.groups[1].waits_for, [2]);
+    });
+}
+
+#[test]
+fn the_disk_is_full_only_for_a_group_whose_snapshot_does_not_fit() {
+    let mut load = Load::new(1, 2, small_files);
+    load.fill_first_group();
+    let ready = |load: &Load| {
+        let groups = &load.engines.sides[&1].outside.metrics.groups;
+        [groups[0].is_ready, groups[1].is_ready]
+    };
+    // The second round takes what the compaction after the first one has freed.
+    for _ in 0..2 {
+        load.disk(1).set_capacity(Some(load.disk(1).used() + STATE - 4 * FILE));
+        load.engines.run(ELECTION_TIMEOUT);
+    }
+    assert_eq!(ready(&load), [false, true]);
+    load.write_to_second_group(4 * STATE);
+    assert_eq!(load.count_warnings(1, "next snapshot does not fit"), 1);
+    load.disk(1).set_capacity(None);
+    load.engines.run(2 * ELECTION_TIMEOUT);
+    assert_eq!(ready(&load), [true, true]);
 }

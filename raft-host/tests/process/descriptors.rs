@@ -1,10 +1,11 @@
-//! Tests with clients that connect to a host's port and never identify themselves, while the
-//! process has few file descriptors.
+//! Tests in a process that has few file descriptors, most of them with clients that connect to a
+//! host's port and never identify themselves.
 
 use std::fs::File;
 use std::io::Write;
 use std::net::TcpStream;
 use std::os::fd::{AsRawFd, FromRawFd};
+use std::sync::mpsc;
 
 use crate::in_own_process;
 use crate::support::{Cluster, TIMEOUT};
@@ -103,5 +104,36 @@ fn a_flood_of_unidentified_clients_does_not_lock_out_a_member() {
         cluster.wait_for_event("host 1: host 2: connected");
         let open = std::fs::read_dir("/proc/self/fd").unwrap().count() - sockets.len();
         assert!(open < LIMIT as usize / 2, "{open} descriptors are open");
+    });
+}
+
+#[test]
+fn a_received_snapshot_is_restored_once_a_file_descriptor_is_free_again() {
+    in_own_process(|| {
+        let mut cluster = Cluster::started(&[1, 2, 3]);
+        cluster.group(3).propose("a").unwrap();
+        cluster.stop(3);
+        for command in ["b", "c"] {
+            cluster.group(1).propose(command).unwrap();
+            cluster.group(2).barrier().unwrap();
+            [1, 2].into_iter().for_each(|host| _ = cluster.group(host).snapshot().unwrap());
+        }
+        [1, 2].into_iter().for_each(|host| cluster.stop(host));
+        // A read keeps the state machine of host 3 busy while the snapshot arrives.
+        cluster.start(3);
+        let ((began, has_begun), (release, released)) = (mpsc::channel(), mpsc::channel::<()>());
+        let read = move || {
+            began.send(()).unwrap();
+            released.recv().unwrap();
+        };
+        cluster.group(3).local(0).read_fn_with(read, Box::new(drop));
+        has_begun.recv_timeout(TIMEOUT).unwrap();
+        [1, 2].into_iter().for_each(|host| cluster.start(host));
+        cluster.wait_for_event("sent to host 3");
+        set_limit(Some(0));
+        release.send(()).unwrap();
+        cluster.wait_for_event("a received snapshot is not restored yet");
+        set_limit(None);
+        assert_eq!(cluster.group(3).read("").unwrap(), b"a b c");
     });
 }

@@ -15,6 +15,7 @@ mod stderr;
 #[allow(dead_code, reason = "only the `it` test binary uses the whole module")]
 #[path = "../it/support.rs"]
 mod support;
+mod threads;
 
 use std::process::Command;
 

@@ -75,6 +75,8 @@ pub(crate) struct Clients {
     calls: BTreeMap<u64, (usize, usize, Call, u64)>,
     last_call: u64,
     next_command: u64,
+    /// By host and group: the latest plain write that has succeeded.
+    last_written: BTreeMap<(usize, usize), u64>,
     /// The open sessions, each with its group, its id and its next command number.
     sessions: Vec<(usize, u64, u64)>,
     /// The sessions that a member has reported as expired, with their group.
@@ -331,6 +333,11 @@ impl Simulator {
             Call::Write { .. } => self.check_service(host, group, (Access::Write, began), &answer),
             Call::Read { .. } => self.check_service(host, group, (Access::Read, began), &answer),
             _ => {}
+        }
+        if let (&Call::Write { command }, Ok(_)) = (&call, &answer) {
+            // Commands are numbered in the order of their calls, and answered as they are applied.
+            let earlier = self.clients.last_written.insert((host, group), command);
+            check!(earlier < Some(command), "order", "{command} is applied after {earlier:?}");
         }
         if let Call::InSession(call) = call {
             self.check_session(group, call, &answer);

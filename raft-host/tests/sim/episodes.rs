@@ -6,7 +6,7 @@
 use raftcore_host::{Answer, ErrorKind};
 
 use crate::clients::Access;
-use crate::exemptions::{allowed, known_faults, margins};
+use crate::exemptions::{allowed, margins};
 use crate::failure::check;
 use crate::plan::Feature;
 use crate::roster::place;
@@ -41,6 +41,7 @@ struct Counts {
 pub(crate) struct FailedCall {
     pub(crate) kind: ErrorKind,
     pub(crate) began: u64,
+    pub(crate) follows_overload: bool,
     /// Whether it is a write that began before the last commands of an overload had expired.
     pub(crate) is_behind_overload: bool,
     /// Whether a job on its host has taken more than an election timeout since the fault began.
@@ -145,8 +146,7 @@ impl Simulator {
         let members = self.rosters[group].members().map(place);
         let hosts: Vec<usize> = members.filter(|&host| self.world.is_up(host)).collect();
         if let Some(host) = self.random.choose(&hosts) {
-            let filling = known_faults::overload_filling(&self.plan);
-            (0..CAPACITY / 2).for_each(|_| self.write(host, group, filling));
+            (0..CAPACITY / 2).for_each(|_| self.write(host, group, self.plan.command_filling()));
         }
         if self.world.now < until {
             self.world.add(self.plan.timeout / 8, Event::Overload { group, until });
@@ -192,6 +192,7 @@ impl Simulator {
         let call = FailedCall {
             kind: error.kind,
             began,
+            follows_overload: feature == Feature::Overload,
             is_behind_overload: feature == Feature::Overload
                 && access == Access::Write
                 && began < from,
@@ -202,8 +203,7 @@ impl Simulator {
         let is_excused = allowed::spans_election(&call, progress)
             || allowed::is_set_back(&call, progress.last_unready[host])
             || allowed::lacks_majority_with_space(self, error)
-            || allowed::is_refused_in_queue(&call)
-            || known_faults::is_sent_too_late(&call);
+            || allowed::is_refused_in_queue(&call);
         check!(
             is_excused,
             "service",

@@ -96,7 +96,8 @@ pub(crate) mod allowed {
 
     /// Calls may fail during an overload, and for this long after it.
     ///
-    /// > host-guarantees.md: A queued command fails with `NotAccepted` at its timeout.
+    /// > host-guarantees.md: The rest queue, and fail with `NotAccepted` after three quarters of
+    /// > their timeout.
     /// > host-guarantees.md: slow or hung state machine | Not ready after 1; its own calls may time
     /// > out.
     pub(crate) const fn recovery_from_overload(plan: &Plan) -> u64 {
@@ -105,8 +106,8 @@ pub(crate) mod allowed {
 
     /// A write that began while an overload's commands were queued may be refused.
     ///
-    /// > host-guarantees.md: Further commands queue on their host
-    /// > host-guarantees.md: A queued command fails with `NotAccepted` at its timeout.
+    /// > host-guarantees.md: The rest queue, and fail with `NotAccepted` after three quarters of
+    /// > their timeout.
     pub(crate) fn is_refused_in_queue(call: &FailedCall) -> bool {
         call.is_behind_overload && call.kind == ErrorKind::NotAccepted
     }
@@ -119,13 +120,13 @@ pub(crate) mod allowed {
         progress.leader_changed >= call.began
     }
 
-    /// A call may fail on a member that a slow job has set back, if the member was not ready during
-    /// the call.
+    /// A call may fail on a member that was not ready during the call, if a slow job has set the
+    /// member back, or if it has fallen behind the majority in an overload.
     ///
     /// > host-guarantees.md: slow or hung state machine | Not ready after 1; its own calls may time
     /// > out.
     pub(crate) const fn is_set_back(call: &FailedCall, last_unready: u64) -> bool {
-        call.follows_slow_job && last_unready >= call.began
+        (call.follows_slow_job || call.follows_overload) && last_unready >= call.began
     }
 
     /// While one disk is full, a corrupted connection to another voter leaves no majority with
@@ -177,8 +178,8 @@ pub(crate) mod allowed {
     /// entries, so this assumes a window in each unapplied entry, for at most `HOSTS` entries. The
     /// log may take twice the space of its live data.
     ///
-    /// > host-guarantees.md: After a start or a sudden slowdown, each host may append 128 commands,
-    /// > or eight times the number that it had in flight if that is more.
+    /// > host-guarantees.md: After a start or a sudden slowdown, each host may append 128 commands
+    /// > to a group, or eight times the number that it had in flight if that is more.
     pub(crate) fn bytes_in_flight(state: &HostState, plan: &Plan) -> u64 {
         // One of the two batches that make up the 128 commands.
         const WINDOW: u64 = 64;
@@ -411,45 +412,8 @@ pub(crate) mod margins {
 /// Faults of the engine, which no sentence of the guide should allow. `HOST_SIM_STRICT` turns these
 /// exemptions off by name. Delete each one with its fault.
 pub(crate) mod known_faults {
-    use raftcore_host::ErrorKind;
-
-    use crate::episodes::FailedCall;
-    use crate::plan::Plan;
-    use crate::simulator::{GROUPS, Simulator};
-
     fn is_forgiven(name: &str) -> bool {
         !std::env::var("HOST_SIM_STRICT").is_ok_and(|all| all.split(',').any(|it| it == name))
-    }
-
-    /// A disk may stay full while a group without a healthy majority has uncommitted entries. The
-    /// host keeps room for a snapshot of those entries, and so refuses what their commit needs.
-    ///
-    /// `HOST_SIM_STRICT=uncommitted`; no known seed reaches this rare case.
-    pub(crate) fn has_uncommitted_entries(sim: &Simulator, host: usize) -> bool {
-        let is_stuck = |group: usize| {
-            let status = sim.hosts[host].status(group);
-            !sim.progress[group].has_majority() && status.is_some_and(|it| it.last > it.commit)
-        };
-        (0..GROUPS).any(is_stuck) && is_forgiven("uncommitted")
-    }
-
-    /// The commands of an overload have no padding. The window counts commands and not bytes, so
-    /// commands of the usual size can keep a disk of the guide's size full.
-    ///
-    /// `HOST_SIM_STRICT=tiny-commands HOST_SIM_OPERATOR=overload,small-volume HOST_SIM_SEED=5`
-    pub(crate) fn overload_filling(plan: &Plan) -> usize {
-        if is_forgiven("tiny-commands") { 0 } else { plan.command_filling() }
-    }
-
-    /// A write that began while an overload's commands were queued may get `OutcomeUnknown`. The
-    /// host forecasts its wait, and sends it too close to its timeout where it should refuse it.
-    ///
-    /// `HOST_SIM_STRICT=late-commands HOST_SIM_SEED=22
-    /// HOST_SIM_OPERATOR=overload,full-disk,small-volume,slow-apply,slow-disk`
-    pub(crate) fn is_sent_too_late(call: &FailedCall) -> bool {
-        call.is_behind_overload
-            && call.kind == ErrorKind::OutcomeUnknown
-            && is_forgiven("late-commands")
     }
 
     /// A host may fail to start, and a group may stop, because the disk is full. The guide says

@@ -18,6 +18,7 @@
 //! | `history`, `roster`, `progress`, `rest` | checks of results, members, progress, idle groups |
 //! | `health`, `space` | checks of readiness and promotion, and of memory and disk use |
 //! | `crowd` | a separate run with many groups, whose snapshots wait in queues |
+//! | `harm` | a separate run in which nobody is unwell, and nothing may go wrong |
 //! | `exemptions` | every case in which a check is skipped, widened or forgiven, and why |
 //!
 //! | variable | meaning |
@@ -28,9 +29,10 @@
 //! | `HOST_SIM_OPERATOR=all` | The default: each seed enables some of the features in `plan`. |
 //! | `HOST_SIM_OPERATOR=all,-clock` | Like `all`, but never enables the feature `clock`. |
 //! | `HOST_SIM_OPERATOR=wipe,remove` | Each seed enables exactly these; `none` enables none. |
+//! | `HOST_SIM_OPERATOR=harm` | Runs only the module `harm`. |
 //! | `HOST_SIM_KEEP_GOING=1` | Continues after a failed seed, and prints a summary by kind. |
 //! | `HOST_SIM_IGNORE=progress,time` | Skips the checks of these kinds, where a run can continue. |
-//! | `HOST_SIM_STRICT=uncommitted` | Does not forgive these known faults: see `exemptions`. |
+//! | `HOST_SIM_STRICT=full-stop` | Does not forgive these known faults: see `exemptions`. |
 //! | `HOST_SIM_TRACE=1` | Prints actions, faults and the main events; `2` prints all events. |
 
 mod clients;
@@ -40,6 +42,7 @@ mod episodes;
 mod exemptions;
 mod failure;
 mod faults;
+mod harm;
 mod health;
 mod history;
 mod host;
@@ -57,6 +60,7 @@ use std::time::{Duration, Instant};
 
 use crowd::Crowd;
 use failure::Failure;
+use harm::Harm;
 use plan::{Feature, Plan};
 use simulator::Simulator;
 
@@ -76,12 +80,24 @@ fn selection() -> String {
 fn run(seed: u64, selection: &str) -> (u64, Result<u64, Failure>) {
     let mut plan = Plan::new(seed, selection);
     let trace_level = number("HOST_SIM_TRACE").unwrap_or(0);
-    let (mut crowd_events, mut crowd_hash) = (0, 0);
+    let (mut other_events, mut crowd_hash) = (0, 0);
+    if plan.has(Feature::Harm) {
+        plan.features.retain(|feature| *feature != Feature::Harm);
+        let mut harm = Harm::new(seed, trace_level);
+        let result = failure::catch(|| harm.run()).map_err(|failure| {
+            let at = simulator::seconds(harm.world.now);
+            Failure { text: format!("{} (at {at}; {})", failure.text, harm.describe()), ..failure }
+        });
+        other_events = harm.events;
+        if result.is_err() || selection == "harm" {
+            return (other_events, result.map(|()| 0));
+        }
+    }
     if plan.has(Feature::ManyGroups) {
         plan.features.retain(|feature| *feature != Feature::ManyGroups);
         let mut crowd = Crowd::new(seed, trace_level);
         match failure::catch(|| crowd.run()) {
-            Ok(hash) => (crowd_events, crowd_hash) = (crowd.events, hash),
+            Ok(hash) => (other_events, crowd_hash) = (other_events + crowd.events, hash),
             Err(failure) => {
                 let at = simulator::seconds(crowd.world.now);
                 let text = format!("{} (at {at}; many-groups)", failure.text);
@@ -104,7 +120,7 @@ fn run(seed: u64, selection: &str) -> (u64, Result<u64, Failure>) {
         );
         Failure { text, ..failure }
     });
-    (crowd_events + simulator.events, result)
+    (other_events + simulator.events, result)
 }
 
 fn describe(seed: u64, failure: &Failure) -> String {
@@ -162,7 +178,7 @@ fn hosts_keep_their_guarantees_under_faults() {
 
 #[test]
 fn the_same_seed_reproduces_the_same_simulation_run() {
-    for selection in ["all", "recover", "crashing-command,many-groups"] {
+    for selection in ["all", "recover", "crashing-command,many-groups", "harm"] {
         assert_eq!(run(5, selection), run(5, selection));
     }
 }

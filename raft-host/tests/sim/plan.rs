@@ -138,6 +138,8 @@ features! {
     CrashingCommand = ("crashing-command", 20),
     /// A separate run with many groups comes first: see the module `crowd`.
     ManyGroups = ("many-groups", 8),
+    /// A separate run in which nobody is unwell comes first: see the module `harm`.
+    Harm = ("harm", 50),
 }
 
 /// The features from this position on are drawn from a generator of their own. Add a new feature at

@@ -34,12 +34,6 @@ pub(crate) struct Progress {
     pub(crate) last_unready: [u64; HOSTS],
 }
 
-impl Progress {
-    pub(crate) fn has_majority(&self) -> bool {
-        self.majority_since.iter().any(Option::is_some)
-    }
-}
-
 /// Iterates over the hosts in the bit set `set`.
 pub(crate) fn hosts_in(set: usize) -> impl Iterator<Item = usize> + Clone {
     (0..HOSTS).filter(move |host| set >> host & 1 == 1)

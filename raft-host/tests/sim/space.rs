@@ -2,7 +2,7 @@
 
 use raftcore_log::{Disk, inspect_disk};
 
-use crate::exemptions::{allowed, known_faults, margins};
+use crate::exemptions::{allowed, margins};
 use crate::failure::check;
 use crate::host::SEGMENT_BYTES;
 use crate::plan::{Feature, Plan};
@@ -70,9 +70,7 @@ impl Simulator {
     /// Checks that a host's log stays within its size limits, however slowly the host applies
     /// entries. Also checks that a small disk does not stay full.
     pub(crate) fn check_space(&mut self, host: usize) {
-        if allowed::takes_no_snapshots(self, host)
-            || known_faults::has_uncommitted_entries(self, host)
-        {
+        if allowed::takes_no_snapshots(self, host) {
             self.hosts[host].had_space_at = self.world.now;
         }
         if !self.world.is_up(host) {

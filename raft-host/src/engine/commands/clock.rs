@@ -7,18 +7,7 @@
 
 use std::time::Duration;
 
-use crate::engine::peers::Clocks;
-
-/// Returns the Unix time `time` minus the monotonic clock reading `now`, in microseconds.
-pub(crate) fn offset_of(time: u64, now: Duration) -> i128 {
-    i128::from(time) - now.as_micros() as i128
-}
-
-/// The tolerated difference between two hosts' clocks. It includes a margin for network delay,
-/// because another host's clock reading is already old when it arrives.
-pub(crate) fn tolerance(election_timeout: Duration) -> i128 {
-    (election_timeout + Duration::from_secs(1)).as_micros() as i128
-}
+use crate::engine::peers::{Clocks, offset_of};
 
 /// Returns the largest clock offset that a majority of the voters match or exceed. An offset is a
 /// voter's wall clock minus this host's monotonic clock. For example, three voters with offsets

@@ -1,11 +1,12 @@
 //! Tracks one group's calls, such as proposals and reads, until they complete. The `clock` module
 //! chooses the timestamp that the leader puts on each entry of commands.
 
+pub(crate) mod apply_wait;
 pub(crate) mod clock;
 pub(crate) mod proposals;
 pub(crate) mod reads;
 mod waits;
-pub(crate) mod window;
+mod window;
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -12,7 +12,7 @@ use raftcore::{Message, wire};
 
 use super::command::Origin;
 use super::founding::Answer;
-use super::health_report::HealthReport;
+use super::health_report::{HealthReport, LeaderReport};
 use super::hello::Hello;
 use super::records::Incarnation;
 use super::report::{History, Report};
@@ -51,10 +51,12 @@ pub(crate) enum Frame {
     },
     /// Keeps a connection alive, and replaces the heartbeats of all resting (idle, not ticked)
     /// groups. `time` is the sender's Unix time in microseconds. With leader balancing, `leads` is
-    /// the number of groups that the sender leads.
+    /// the number of groups that the sender leads. `echo` is the `time` of the last ping that the
+    /// sender has received, in milliseconds and cut to 32 bits.
     Ping {
         time: Option<u64>,
         leads: Option<u64>,
+        echo: Option<u32>,
     },
     /// Announces the new epoch of the sender's data folder: a count of the disk syncs that other
     /// hosts rely on. The receiver remembers the epoch. A sender that later reports a lower one is
@@ -175,9 +177,14 @@ pub(crate) enum GroupFrame {
         health_report: HealthReport,
     },
     /// The leader's real commit index. This frame is sent before a heartbeat, whose own commit
-    /// index is capped at the receiver's match index.
+    /// index is capped at the receiver's match index. It is left out if it would say nothing more.
     Committed {
         index: u64,
+        report: LeaderReport,
+    },
+    /// The leader hands over because it is slow. `count` such hand-overs have been recent.
+    SlowLeader {
+        count: u64,
     },
 }
 
@@ -211,6 +218,7 @@ const REPORT: u8 = 27;
 const SKIPS: u8 = 28;
 const HEALTH_REPORT: u8 = 29;
 const COMMITTED: u8 = 30;
+const SLOW_LEADER: u8 = 31;
 
 /// Appends a frame to `out`. The closure `put` writes the frame's body.
 fn put_frame(out: &mut BytesMut, kind: u8, put: impl FnOnce(&mut BytesMut)) {
@@ -246,8 +254,9 @@ impl Frame {
                 out.put_u8(*kind as u8);
                 out.put_bytes(reason.as_bytes());
             }),
-            Self::Ping { time, leads } => put_frame(out, PING, |out| {
+            Self::Ping { time, leads, echo } => put_frame(out, PING, |out| {
                 time.iter().chain(leads).for_each(|number| out.put_u64(*number));
+                echo.iter().for_each(|echo| out.put_u32(*echo));
             }),
             Self::Epoch(incarnation) => put_frame(out, EPOCH, |out| incarnation.put(out)),
             Self::FoundingQuery { group } => {
@@ -314,7 +323,7 @@ impl Frame {
                 let kind = kinds.into_iter().find(|kind| *kind as u8 == number);
                 Self::Refused { kind: kind.unwrap_or(RefusalKind::WrongPeer), reason: from.text()? }
             }
-            PING => Self::Ping { time: from.u64(), leads: from.u64() },
+            PING => Self::Ping { time: from.u64(), leads: from.u64(), echo: from.u32() },
             EPOCH => Self::Epoch(Incarnation::take(&mut from)?),
             FOUNDING_QUERY => Self::FoundingQuery { group: GroupId(from.u64()?) },
             FOUNDING_ANSWER => {
@@ -327,7 +336,7 @@ impl Frame {
                 Self::SnapshotChunk { offset, bytes: rest(body, from) }
             }
             SNAPSHOT_DONE => Self::SnapshotDone { is_stored: from.bool()? },
-            RAFT..=NOT_PROPOSED | REMOVED | SNAPSHOT | INVITE..=COMMITTED => {
+            RAFT..=NOT_PROPOSED | REMOVED | SNAPSHOT | INVITE..=SLOW_LEADER => {
                 let tag = GroupTag::take(&mut from)?;
                 Self::Group(tag, GroupFrame::decode(kind, body, from)?)
             }
@@ -359,6 +368,7 @@ impl GroupFrame {
             Self::Skips { .. } => SKIPS,
             Self::HealthReport { .. } => HEALTH_REPORT,
             Self::Committed { .. } => COMMITTED,
+            Self::SlowLeader { .. } => SLOW_LEADER,
         }
     }
 
@@ -389,8 +399,10 @@ impl GroupFrame {
             }
             Self::AppliedQuery { asked: number }
             | Self::Inquiry { nonce: number }
-            | Self::Committed { index: number } => {
-                out.put_u64(*number);
+            | Self::SlowLeader { count: number } => out.put_u64(*number),
+            Self::Committed { index, report } => {
+                out.put_u64(*index);
+                report.put(out);
             }
             Self::Report(report) => report.put(out),
             Self::Skips { history, is_answer } => {
@@ -435,7 +447,11 @@ impl GroupFrame {
                 member: MemberId(from.u64()?),
                 health_report: HealthReport::take(&mut from)?,
             },
-            COMMITTED => Self::Committed { index: from.u64()? },
+            COMMITTED => Self::Committed {
+                index: from.u64()?,
+                report: LeaderReport::take(&mut from).unwrap_or_default(),
+            },
+            SLOW_LEADER => Self::SlowLeader { count: from.u64()? },
             _ => return None,
         })
     }
@@ -483,14 +499,20 @@ mod tests {
             digest: Some(Digest { entry: 23, commands: 24, value: Some(25) }),
             history: history.clone(),
         };
+        let wait = std::time::Duration::from_millis(28);
         let health_report = HealthReport {
             applied: raftcore::Index(26),
             has_backlog: true,
+            wait,
             ..HealthReport::default()
         };
         let of_group = [
             GroupFrame::HealthReport { member, health_report },
-            GroupFrame::Committed { index: 27 },
+            GroupFrame::Committed {
+                index: 27,
+                report: LeaderReport { wait, is_commit_stuck: true },
+            },
+            GroupFrame::SlowLeader { count: 2 },
             GroupFrame::Inquiry { nonce: 21 },
             GroupFrame::Report(Box::new(report)),
             GroupFrame::Skips { history, is_answer: true },
@@ -516,8 +538,10 @@ mod tests {
             Frame::Hello(hello),
             Frame::Welcome,
             Frame::Refused { kind: RefusalKind::OldCopy, reason: "a reason".to_owned() },
-            Frame::Ping { time: Some(5), leads: None },
-            Frame::Ping { time: Some(5), leads: Some(6) },
+            Frame::Ping { time: Some(5), leads: None, echo: None },
+            Frame::Ping { time: Some(5), leads: None, echo: Some(7) },
+            Frame::Ping { time: Some(5), leads: Some(6), echo: None },
+            Frame::Ping { time: Some(5), leads: Some(6), echo: Some(7) },
             Frame::Epoch(incarnation),
             Frame::FoundingQuery { group },
             Frame::SnapshotFrom { offset: 11 },

@@ -27,6 +27,7 @@ pub(super) struct Founder {
     /// A hash of the initial members and their addresses.
     members_hash: u64,
     next_query: Duration,
+    began: Duration,
     reported_missing: Vec<u64>,
 }
 
@@ -66,12 +67,18 @@ impl Founder {
             non_founders: BTreeMap::new(),
             members_hash,
             next_query: Duration::ZERO,
+            began: context.now(),
             reported_missing: Vec::new(),
         })
     }
 
-    pub(super) fn missing(&self) -> Vec<u64> {
-        self.founding.missing()
+    /// The hosts that this host waits for. Those that are not founders normally respond at once, so
+    /// they are named only after an election timeout.
+    pub(super) fn missing(&self, context: &Context) -> Vec<u64> {
+        let is_overdue = context.now() >= self.began + context.election_timeout();
+        let silent =
+            self.non_founders.iter().filter(|(_, end)| is_overdue && **end > context.now());
+        self.founding.missing().into_iter().chain(silent.map(|(it, _)| it.host.0)).collect()
     }
 
     /// Returns the reason why this host cannot found (create) the group, if another host has
@@ -97,7 +104,7 @@ impl Founder {
         context: &mut Context,
     ) -> Option<Admission> {
         self.ask(pending_member, context);
-        let missing = self.missing();
+        let missing = self.missing(context);
         if missing != self.reported_missing && !missing.is_empty() {
             context.out.event(Event::WaitsForFounders {
                 group: pending_member.group().0,
@@ -110,7 +117,7 @@ impl Founder {
             "no leader: on its first start, this host waits in case hosts of an earlier group \
              with this id connect"
         } else {
-            "the group waits for its founders"
+            "the group waits for its founders, and for every connected host to respond"
         });
         let Context { peers, out, clocks, .. } = context;
         let explain = |kind| peers.timeout_error(kind, reason, self.reported_missing.clone());

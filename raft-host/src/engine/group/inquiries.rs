@@ -119,14 +119,20 @@ impl Group {
             (Next::Answer(answer), _) => context.out.answer(inquiry.caller, answer),
             (Next::ProposeUpgrade, Phase::Running(running)) => {
                 let command = self.machine_version.to_le_bytes().to_vec();
-                let upgrade =
-                    Proposal::new(inquiry.caller, Kind::Upgrade, command, inquiry.deadline);
+                let upgrade = Proposal::new(
+                    inquiry.caller,
+                    Kind::Upgrade,
+                    command,
+                    context.now(),
+                    inquiry.deadline,
+                );
                 running.calls.proposals.push(upgrade);
             }
             (Next::ProposeVerify, Phase::Running(running)) => {
                 inquiry.nonce = context.random();
                 let command = inquiry.nonce.to_le_bytes().to_vec();
-                let verify = Proposal::new(None, Kind::Verify, command, inquiry.deadline);
+                let verify =
+                    Proposal::new(None, Kind::Verify, command, context.now(), inquiry.deadline);
                 running.calls.proposals.push(verify);
                 self.inquiries.push(inquiry);
             }

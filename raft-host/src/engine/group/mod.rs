@@ -210,7 +210,7 @@ impl Group {
         let empty = Status { group: self.id.0, host: context.host().0, ..Status::default() };
         match &self.phase {
             Phase::Founding(pending_member, founder) => Some(Status {
-                waits_for: founder.missing(),
+                waits_for: founder.missing(context),
                 stopped: founder.final_objection(pending_member),
                 ..empty
             }),
@@ -473,7 +473,11 @@ pub(crate) fn answer_from_records(group: GroupId, sender: Sender, context: &mut 
         // Do not respond to a host of protocol version 1. It does not know `View::NotOpen`, and
         // would interpret the response as a confirmation or a refusal.
         None if sender.version < super::formats::Version::TWO => return,
-        None => Answer { refusal: None, view: Some(View::NotOpen) },
+        // This response relies on no write. It must not wait for a sync, which a full disk delays.
+        None => {
+            let answer = Answer { refusal: None, view: Some(View::NotOpen) };
+            return context.peers.send(sender.endpoint, &Frame::FoundingAnswer { group, answer });
+        }
     };
     context.send_after_sync(sender.endpoint, Frame::FoundingAnswer { group, answer });
 }

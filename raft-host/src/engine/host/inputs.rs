@@ -117,7 +117,7 @@ impl Engine {
             // Persist the peer's last known epoch, a counter that rises when the peer syncs data
             // that others rely on, such as a vote. If the peer restarts on an old copy of its data
             // folder, this host can then detect that the epoch went backwards.
-            self.store_known();
+            self.store_known_if_room();
         }
     }
 

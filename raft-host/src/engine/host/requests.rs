@@ -215,9 +215,11 @@ impl Engine {
         Ok(calls)
     }
 
+    /// Urgent calls may fill `max_waiting_bytes` a second time, so that they pass a full queue.
     #[inline(always)]
-    fn calls_with_room(&mut self, id: GroupId) -> Result<&mut Calls, Error> {
+    fn calls_with_room(&mut self, id: GroupId, is_urgent: bool) -> Result<&mut Calls, Error> {
         let limit = self.context.settings.options.max_waiting_bytes;
+        let limit = if is_urgent { limit.saturating_mul(2) } else { limit };
         let calls = self.groups.for_call(id)?.calls()?;
         if calls.is_full(&mut self.context.out, |calls| calls.bytes() > limit) {
             return Err(Error::not_accepted("too many calls wait on this host"));
@@ -227,8 +229,8 @@ impl Engine {
 
     #[inline(always)]
     fn propose(&mut self, call: Call, kind: Kind, command: Vec<u8>) -> Result<(), Error> {
-        let proposal = Proposal::new(call.caller, kind, command, call.deadline);
-        self.calls_with_room(call.group)?.proposals.push(proposal);
+        let proposal = Proposal::new(call.caller, kind, command, self.context.now(), call.deadline);
+        self.calls_with_room(call.group, proposal.is_urgent())?.proposals.push(proposal);
         Ok(())
     }
 
@@ -240,7 +242,7 @@ impl Engine {
         min_index: Option<u64>,
     ) -> Result<(), Error> {
         let query = Query { caller: call.caller, reader, deadline: call.deadline };
-        let reads = &mut self.calls_with_room(call.group)?.reads;
+        let reads = &mut self.calls_with_room(call.group, false)?.reads;
         match min_index {
             Some(min_index) => reads.push_local(min_index, query),
             None => reads.push(query),

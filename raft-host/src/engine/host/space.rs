@@ -1,13 +1,14 @@
 //! Frees disk space: measures the disk usage, and compacts or snapshots the groups that the
-//! `budget` module selects.
+//! policy selects.
 
 use raftcore::Storage;
-use raftcore_log::Usage;
 
 use super::Engine;
+use crate::engine::context::Context;
 use crate::engine::environment::Environment;
+use crate::engine::group::Running;
 use crate::engine::ids::GroupId;
-use crate::engine::snapshots::budget::{self, Pressure};
+use crate::engine::space::policy::{self, Plan};
 use crate::types::event::Event;
 
 /// The log keeps old log files for reuse. It deletes these spare files if it has hardly grown for
@@ -21,7 +22,7 @@ impl Engine {
         let now = self.context.now();
         let timeout = self.context.election_timeout();
         let disk = &mut self.context.disk;
-        if disk.space.is_short {
+        if disk.space.is_short || disk.space.limits.is_full {
             self.deadlines.space_is_back = now + timeout;
         }
         let is_short = now < self.deadlines.space_is_back;
@@ -36,88 +37,82 @@ impl Engine {
     /// log files are deleted before the next snapshot starts.
     pub(super) fn free_space(&mut self, env: &mut dyn Environment) {
         let now = self.context.now();
-        let tick = self.context.tick();
         let is_idle = self.deadlines.free_spare_files.take_if(|at| now >= *at).is_some();
         if self.stopped.is_none() {
             let has_freed = is_idle && self.context.disk.limit_spare_files(0);
-            if has_freed || self.context.disk.space.is_survey_due(now, tick) {
+            if has_freed || self.context.disk.space.is_survey_due() {
                 self.survey(env);
                 self.sync(env);
             }
         }
         if !self.context.disk.needs_sync() {
-            self.context.disk.space.on_all_synced();
+            self.context.disk.space.admitted = 0;
         }
         self.check_space();
     }
 
     fn survey(&mut self, env: &mut dyn Environment) {
-        let disk = &mut self.context.disk;
-        let options = &self.context.settings.options;
-        let is_exhausted = disk.space.is_short || disk.space.has_snapshot_failed;
-        let mut usage = disk.folder.usage();
-        // The log keeps some old files for reuse. Delete the excess ones before taking snapshots or
-        // compacting, and delete all of them if the disk is full.
-        let spare_files = if is_exhausted { 0 } else { budget::spare_files(&usage, options) };
-        if disk.limit_spare_files(spare_files) {
-            usage = disk.folder.usage();
-        }
-        self.deadlines.free_spare_files = Some(self.context.after_timeouts(IDLE_ELECTION_TIMEOUTS));
-        let pressure_after = |freed| match is_exhausted {
-            true => Pressure::Exhausted,
-            false => budget::pressure(&usage, freed, options),
-        };
-        let pressure = pressure_after(0);
-        let running = |id| self.groups.running(GroupId(id));
-        let candidates = usage.groups.iter().filter_map(|it| running(it.id)?.as_candidate());
-        // Entries that an existing snapshot covers can be compacted without a new snapshot. So
-        // count their bytes as already freed, and take new snapshots only if disk space would still
-        // be low.
-        let covered = usage.groups.iter().map(|group| group.covered).sum();
-        let to_save =
-            budget::to_save(&candidates.collect::<Vec<_>>(), pressure_after(covered), options);
-        let to_compact = budget::to_compact(&usage, pressure, options);
-
+        let space = &self.context.disk.space;
+        let is_exhausted = space.is_short || space.has_snapshot_failed;
         if is_exhausted {
             self.end_useless_transfers(env);
         }
-        let claimed = self.claimed_bytes(&usage);
-        let now = self.context.now();
-        self.context.disk.space.on_survey(&usage, claimed, pressure > Pressure::None, now);
-        to_compact.into_iter().for_each(|id| self.drop_covered_log(id, pressure));
-        for id in to_save {
+        let mut plan = self.measure(is_exhausted);
+        // Deleting spare files may free so much that nothing else is needed.
+        if self.context.disk.limit_spare_files(plan.spare_files) {
+            plan = self.measure(is_exhausted);
+        }
+        self.deadlines.free_spare_files = Some(self.context.after_timeouts(IDLE_ELECTION_TIMEOUTS));
+        for id in plan.to_compact {
+            if self.drop_covered_log(id, plan.keeps_for_members) && is_exhausted {
+                self.with_running(id, |group, _| {
+                    group.snapshots.on_room();
+                    Ok(())
+                });
+            }
+        }
+        for id in plan.to_save {
             self.with_running(id, |group, _| {
-                group.request_snapshot();
+                group.snapshots.request();
                 Ok(())
             });
         }
     }
 
-    /// The expected size of the snapshots that are being saved or received.
-    fn claimed_bytes(&self, usage: &Usage) -> u64 {
-        let saving = usage.groups.iter().filter(|it| self.context.saves.is_running(GroupId(it.id)));
-        saving.map(|it| it.snapshot + it.uncovered).fold(self.incoming.bytes(), u64::saturating_add)
+    fn measure(&mut self, is_exhausted: bool) -> Plan {
+        let Context { disk, saves, settings, .. } = &mut self.context;
+        let usage = disk.folder.usage();
+        let applied_log = |id| self.groups.running(id).map_or(0, |it| it.snapshots.bytes_to_free());
+        let plan = policy::plan(&usage, applied_log, is_exhausted, &settings.options);
+        let saving = usage.groups.iter().filter(|it| saves.is_running(GroupId(it.id)));
+        let saved: u64 = saving.map(|it| it.snapshot + it.uncovered).sum();
+        disk.space.on_survey(plan.limits, saved.saturating_add(self.incoming.bytes()));
+        // A snapshot that is being written takes some of the space that it needs.
+        if saved == 0 && self.incoming.bytes() == 0 && disk.space.too_large != plan.too_large {
+            let before = std::mem::replace(&mut disk.space.too_large, plan.too_large.clone());
+            for id in plan.too_large.iter().filter(|id| !before.contains(id)) {
+                let reason = "the disk is full: the group's next snapshot does not fit".to_owned();
+                self.context.out.event(Event::Warning { group: id.0, reason });
+            }
+            self.groups.tick_all();
+        }
+        plan
     }
 
-    /// Compacts a group's log up to its snapshot, even if the group is not running.
-    fn drop_covered_log(&mut self, id: GroupId, pressure: Pressure) {
-        let Ok(storage) = self.context.disk.folder.group(id.0) else { return };
-        let Ok(snapshot) = storage.snapshot() else { return };
-        let running = self.groups.running(id);
-        let needed = running.filter(|_| pressure < Pressure::Full).and_then(|it| it.needed_after());
-        let last = needed.map_or(snapshot.index(), |needed| needed.min(snapshot.index()));
-        // Ignore an error: there may be nothing to compact.
-        if storage.compact(last).is_err() {
-            return;
+    /// Compacts a group's log up to its snapshot, even if the group is not running. Returns whether
+    /// that has dropped entries.
+    fn drop_covered_log(&mut self, id: GroupId, keeps_for_members: bool) -> bool {
+        let disk = &mut self.context.disk;
+        let Ok(storage) = disk.folder.group(id.0) else { return false };
+        let Ok(snapshot) = storage.snapshot() else { return false };
+        let running = self.groups.running(id).filter(|_| keeps_for_members);
+        let needed = running.and_then(Running::needed_after).unwrap_or(snapshot.index());
+        let has_dropped = storage.compact(needed.min(snapshot.index())).is_ok();
+        if has_dropped {
+            disk.request_sync();
+            disk.space.on_freed();
         }
-        self.context.disk.request_sync();
-        self.context.disk.space.on_freed();
-        if pressure == Pressure::Exhausted {
-            self.with_running(id, |group, _| {
-                group.on_room_for_snapshot();
-                Ok(())
-            });
-        }
+        has_dropped
     }
 
     /// Cancels two kinds of snapshot transfer, to free their files. The first is an incoming

@@ -6,12 +6,11 @@ use std::time::Duration;
 use super::Engine;
 use super::groups::GROUPS_PER_TURN;
 use crate::engine::buffers::KEPT_ITEMS;
-use crate::engine::commands::clock;
 use crate::engine::context::Context;
 use crate::engine::environment::Environment;
 use crate::engine::failure::Failure;
 use crate::engine::group::{Group, Running};
-use crate::engine::peers::Clocks;
+use crate::engine::peers::{Clocks, offset_of, tolerance};
 use crate::engine::shared_status::Contacts;
 
 /// A partly received snapshot is deleted if its sender does not reconnect within this many election
@@ -199,6 +198,13 @@ impl Engine {
         }
     }
 
+    /// Like `store_known`, but leaves the reserve of a full disk to votes and snapshots.
+    pub(super) fn store_known_if_room(&mut self) {
+        if !self.context.disk.is_space_short {
+            self.store_known();
+        }
+    }
+
     /// The last stage of an event loop iteration: continues snapshot transfers, dials other hosts,
     /// and schedules when each group next runs.
     fn finish(&mut self, env: &mut dyn Environment) {
@@ -235,7 +241,7 @@ impl Engine {
         self.incoming.drop_abandoned(now, patience);
         if now >= self.deadlines.store_epochs {
             self.deadlines.store_epochs = self.context.after_timeouts(1);
-            self.store_known();
+            self.store_known_if_room();
             self.compare_clocks();
             // The log notices that the disk has free space again only during a sync, so request
             // one.
@@ -248,6 +254,7 @@ impl Engine {
         self.inputs.operations.shrink_to(KEPT_ITEMS);
         let Context { out, disk, peers, .. } = &mut self.context;
         out.shrink();
+        disk.space.tick(&disk.folder);
         let metrics = &mut out.metrics;
         metrics.log = disk.folder.metrics();
         metrics.is_space_short = disk.is_space_short;
@@ -255,14 +262,14 @@ impl Engine {
         out.publish_host(Contacts { now, last_heard: peers.directory.last_heard() });
     }
 
-    /// Warns about hosts whose wall clock differs from this host's.
+    /// Warns about hosts whose wall clock differs from this host's, or whose frames arrive late.
     fn compare_clocks(&mut self) {
         let Clocks { now, time } = self.context.clocks;
         let timeout = self.context.election_timeout();
         let before = std::mem::take(&mut self.skewed);
         for (endpoint, link) in self.context.peers.directory.links() {
-            let skew = link.clock_offset.map_or(0, |offset| offset - clock::offset_of(time, now));
-            if skew.abs() <= clock::tolerance(timeout) {
+            let skew = link.clock_offset.map_or(0, |offset| offset - offset_of(time, now));
+            if skew.abs() <= tolerance(timeout) && !link.is_delayed {
                 continue;
             }
             let host = endpoint.host;
@@ -274,10 +281,16 @@ impl Engine {
             if is_due {
                 let seconds = skew.abs() / 1_000_000;
                 let side = if skew > 0 { "ahead of" } else { "behind" };
-                let reason = format!(
-                    "the clock of host {host} is {seconds} s {side} this host's: synchronize \
-                     the clocks"
-                );
+                let reason = match link.is_delayed {
+                    true => format!(
+                        "the connection to host {host} delays everything by seconds: check that \
+                         the network carries what the groups write"
+                    ),
+                    false => format!(
+                        "the clock of host {host} is {seconds} s {side} this host's: synchronize \
+                         the clocks"
+                    ),
+                };
                 self.context.out.warn(now, None, reason);
             }
         }

@@ -2,7 +2,7 @@
 //! commands by session or request id. This code runs outside the engine, as a `Job`. When the job
 //! has finished, the module `group::running::apply` updates the member with the job's results.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use raftcore::{Entry, Index, StorageApply};
 
@@ -110,9 +110,11 @@ impl Application {
     /// crash, the command is first recorded in the replay file, so that another crash can be traced
     /// to it.
     fn noted<T>(&mut self, apply: impl FnOnce(&mut Vec<Answer>) -> T) -> T {
-        self.notes.iter().for_each(|notes| notes.enter(self.commands, self.results.len()));
+        let Some(notes) = &mut self.notes else { return apply(&mut self.results) };
+        let began = Instant::now();
+        notes.enter(self.commands, self.results.len());
         let result = apply(&mut self.results);
-        self.notes.iter().for_each(Notes::leave);
+        notes.leave(began.elapsed());
         result
     }
 
@@ -147,11 +149,10 @@ impl Application {
         let mut plain = Vec::with_capacity(count);
         let end = self.results.len() + count;
         self.results.reserve(count);
-        let is_stepping = self.notes.as_ref().is_some_and(Notes::is_stepping);
         for (kind, body) in part {
             if kind == Kind::Plain && !self.is_next_skipped() {
                 plain.push((body, self.next_at()));
-                if is_stepping {
+                if self.notes.as_ref().is_some_and(Notes::is_stepping) {
                     self.noted(|results| apply_plain(&mut *machine.program, &mut plain, results))?;
                 }
                 continue;

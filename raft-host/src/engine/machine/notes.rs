@@ -2,26 +2,21 @@
 //! replay file, that lists the commands being applied.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use raftcore::{Index, Position};
 
 use crate::engine::ids::GroupId;
 use crate::engine::replay_file::{ReplayFile, Span};
 
-/// An entry counts as recent if it is fewer than this many entries behind the commit index. Recent
-/// entries are the likely causes of a crash, because members usually apply a command soon after it
-/// is committed.
-const RECENT_ENTRIES: u64 = 16;
-
 /// Records in a file (`ReplayFile`) which commands are about to be applied, while a host catches up
 /// after a crash. If the process crashes again, the file points to the cause. At first, each
 /// command is applied alone and gets its own record. That is slow, so the host does it only for a
-/// limited number of commands. From then on, one record covers a whole range of entries. An entry
+/// limited time. From then on, one record covers a whole range of entries. An entry
 /// that is suspected of an earlier crash always gets one record per command.
 pub(crate) struct Notes {
     replay: Arc<ReplayFile>,
     group: u64,
-    commit: Index,
     /// The last entry that the apply job covers.
     last: Index,
     /// `Some` while the commands of an entry are applied one by one. Holds the entry's position,
@@ -31,24 +26,24 @@ pub(crate) struct Notes {
 }
 
 impl Notes {
-    pub(crate) const fn new(
-        replay: Arc<ReplayFile>,
-        group: GroupId,
-        commit: Index,
-        last: Index,
-    ) -> Self {
-        Self { replay, group: group.0, commit, last, stepped: None, is_in_entries: false }
+    pub(crate) const fn new(replay: Arc<ReplayFile>, group: GroupId, last: Index) -> Self {
+        Self { replay, group: group.0, last, stepped: None, is_in_entries: false }
     }
 
     /// Called before each entry is applied. `results` is the number of command results that the
     /// apply job has produced so far.
     pub(super) fn on_entry(&mut self, entry: Position, results: usize) {
-        let is_recent = entry.index.0.saturating_add(RECENT_ENTRIES) > self.commit.0;
-        let steps = self.replay.wants_steps(self.group, entry.index, is_recent);
-        self.stepped = steps.then_some((entry, results));
+        self.stepped = Some((entry, results));
+        self.choose_record(entry.index, Duration::ZERO);
+    }
+
+    /// Decides whether the next commands of an entry get a record each, or one for all.
+    fn choose_record(&mut self, entry: Index, spent: Duration) {
+        let steps = self.replay.wants_steps(self.group, entry, spent);
+        self.stepped.take_if(|_| !steps);
         match (steps, std::mem::replace(&mut self.is_in_entries, !steps)) {
             (true, true) => self.replay.leave(self.group),
-            (false, false) => self.replay.enter(self.group, Span::Entries(entry.index, self.last)),
+            (false, false) => self.replay.enter(self.group, Span::Entries(entry, self.last)),
             _ => {}
         }
     }
@@ -67,9 +62,11 @@ impl Notes {
         }
     }
 
-    pub(super) fn leave(&self) {
-        if self.is_stepping() {
+    /// Records that the state machine has returned after the time `spent`.
+    pub(super) fn leave(&mut self, spent: Duration) {
+        if let Some((entry, _)) = self.stepped {
             self.replay.leave(self.group);
+            self.choose_record(entry.index, spent);
         }
     }
 

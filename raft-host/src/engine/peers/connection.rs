@@ -53,6 +53,8 @@ pub(super) struct Connection {
     pub(super) created: Duration,
     pub(super) last_heard: Duration,
     pub(super) next_ping: Duration,
+    /// The `echo` for the next ping.
+    pub(super) echo: Option<u32>,
 }
 
 impl Connection {
@@ -71,6 +73,7 @@ impl Connection {
             created: now,
             last_heard: now,
             next_ping: now,
+            echo: None,
         }
     }
 

@@ -50,6 +50,8 @@ pub(crate) struct Link {
     pub(crate) clock_offset: Option<i128>,
     /// Whether nothing was received from the peer for an election timeout.
     pub(crate) is_silent: bool,
+    /// Whether what arrives from the peer is old, because the connection carries less than is sent.
+    pub(crate) is_delayed: bool,
     /// How many groups the peer leads, if it takes part in spreading leaders evenly over hosts.
     pub(crate) leads: Option<u64>,
 }

@@ -66,6 +66,17 @@ pub(crate) struct Clocks {
     pub(crate) time: u64,
 }
 
+/// Returns the Unix time `time` minus the monotonic clock reading `now`, in microseconds.
+pub(crate) fn offset_of(time: u64, now: Duration) -> i128 {
+    i128::from(time) - now.as_micros() as i128
+}
+
+/// The tolerated difference between two hosts' clocks. It includes a margin for network delay,
+/// because another host's clock reading is already old when it arrives.
+pub(crate) fn tolerance(election_timeout: Duration) -> i128 {
+    (election_timeout + Duration::from_secs(1)).as_micros() as i128
+}
+
 #[derive(Debug)]
 pub(crate) struct Peers {
     pub(crate) local: Local,
@@ -169,7 +180,8 @@ impl Peers {
             if now >= connection.next_ping {
                 connection.next_ping = now + self.election_timeout / PINGS_PER_ELECTION;
                 connection.free_empty_buffers();
-                Frame::Ping { time: Some(time), leads }.put(&mut connection.output);
+                Frame::Ping { time: Some(time), leads, echo: connection.echo }
+                    .put(&mut connection.output);
             }
         }
         let limit = self.silence_limit();

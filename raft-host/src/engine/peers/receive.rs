@@ -5,7 +5,7 @@ use super::connection::{Phase, Remote};
 use super::directory::Link;
 use super::handshake::Refusal;
 use super::known::is_same_run;
-use super::{Clocks, Peers};
+use super::{Clocks, Peers, offset_of, tolerance};
 use crate::engine::environment::Environment;
 use crate::engine::formats::Version;
 use crate::engine::formats::frame::{Frame, MAX_FIRST_FRAME_BYTES, MAX_FRAME_BYTES, RefusalKind};
@@ -40,7 +40,12 @@ pub(crate) enum Received {
 }
 
 fn clock_offset(time: Option<u64>, clocks: Clocks) -> Option<i128> {
-    time.map(|time| i128::from(time) - clocks.now.as_micros() as i128)
+    time.map(|time| offset_of(time, clocks.now))
+}
+
+/// Shortens a Unix time in microseconds for the `echo` of a ping.
+const fn millis(time: u64) -> u32 {
+    (time / 1000) as u32
 }
 
 impl Peers {
@@ -109,9 +114,16 @@ impl Peers {
                 (Frame::Epoch(seen), Some(remote)) if is_same_run(&seen, &remote.incarnation) => {
                     self.known.update(remote.host, seen);
                 }
-                (Frame::Ping { time, leads }, Some(remote)) => {
+                (Frame::Ping { time, leads, echo }, Some(remote)) => {
+                    connection.echo = time.map(millis);
                     if let Some(link) = self.directory.link_mut(remote.endpoint()) {
-                        link.clock_offset = clock_offset(time, clocks);
+                        // The peer has sent this ping after it got the one that it echoes.
+                        let age =
+                            echo.map_or(0, |echo| millis(clocks.time).wrapping_sub(echo) as i32);
+                        link.is_delayed = i128::from(age) * 1000 > tolerance(self.election_timeout);
+                        if !link.is_delayed {
+                            link.clock_offset = clock_offset(time, clocks);
+                        }
                         link.leads = leads;
                     }
                 }
@@ -223,6 +235,7 @@ impl Peers {
             last_heard: clocks.now,
             clock_offset,
             is_silent: false,
+            is_delayed: false,
             leads: None,
         };
         if let Some(event) = self.directory.on_opened(host, link) {

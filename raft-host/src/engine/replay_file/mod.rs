@@ -29,15 +29,9 @@ pub(crate) use slot::{Span, Suspect, read_suspects};
 /// A command is blamed for crashing the process once the process has ended this many times while
 /// applying it. A single crash may be unrelated.
 pub(crate) const CRASHES_TO_BLAME: u32 = 2;
-/// How many commands a host applies one by one after a crash, so that another crash can be traced
-/// to a single command. The number is limited because each such command costs two writes to the
-/// [`ReplayFile`].
-const FREE_STEPS: u32 = 10_000;
-/// Like `FREE_STEPS`, but for recent log entries, those close to the commit index. After a crash,
-/// the host applies commands one by one, to trace another crash to a single command. For recent
-/// entries it does so until it has applied this many commands in total. It then returns to batches,
-/// except for entries that are already suspected.
-const RECENT_STEPS: u32 = 100_000;
+/// For how long in total a host applies commands one by one after a crash, so that another crash
+/// can be traced to a single command. It then returns to batches, except for suspected entries.
+const STEPPING_TIME: Duration = Duration::from_secs(2);
 /// Commands that may have crashed the process are retried one at a time, across all groups. Each
 /// retry waits at most this long for the previous one, which may never return.
 const TRIAL_TIMEOUT: Duration = Duration::from_secs(if cfg!(test) { 0 } else { 5 });
@@ -63,7 +57,8 @@ struct State {
     /// the order in which they started. If the process crashes again, only the last group in this
     /// list is blamed.
     on_trial: Vec<u64>,
-    steps: u32,
+    /// The time spent on single commands so far.
+    stepped: Duration,
 }
 
 impl ReplayFile {
@@ -76,7 +71,8 @@ impl ReplayFile {
         let _ = fs::remove_file(&path);
         let mut file = File::create_new(&path).ok()?;
         let _ = file.write_all(&encode_start(start));
-        let mut state = State { file, slots: BTreeMap::new(), on_trial: Vec::new(), steps: 0 };
+        let mut state =
+            State { file, slots: BTreeMap::new(), on_trial: Vec::new(), stepped: Duration::ZERO };
         for &(group, suspect) in suspects.iter().flatten() {
             state.slot(group).suspect = Some(suspect);
             state.write(group);
@@ -90,12 +86,12 @@ impl ReplayFile {
     }
 
     /// Whether the commands of this entry should be applied one by one, so that a crash can be
-    /// traced to a single command.
-    pub(crate) fn wants_steps(&self, group: u64, entry: Index, is_recent: bool) -> bool {
+    /// traced to a single command. `spent` is the time that the last such command took.
+    pub(crate) fn wants_steps(&self, group: u64, entry: Index, spent: Duration) -> bool {
         let mut state = lock(&self.state);
+        state.stepped += spent;
         let entries = state.slot(group).suspect.map(|it| it.span.entries());
-        let limit = if is_recent { RECENT_STEPS } else { FREE_STEPS };
-        state.steps < limit || entries.is_some_and(|it| (it.0..=it.1).contains(&entry))
+        state.stepped < STEPPING_TIME || entries.is_some_and(|it| (it.0..=it.1).contains(&entry))
     }
 
     /// Records that a state machine is about to apply the commands in `span`. If they are suspected
@@ -104,7 +100,6 @@ impl ReplayFile {
     /// other could be blamed.
     pub(crate) fn enter(&self, group: u64, span: Span) {
         let mut state = lock(&self.state);
-        state.steps = state.steps.saturating_add(1);
         if state.slot(group).suspect.is_some_and(|it| is_part_of(span, it.span)) {
             let is_taken = |state: &mut State| !state.on_trial.is_empty();
             let waited = self.trial_ended.wait_timeout_while(state, TRIAL_TIMEOUT, is_taken);
@@ -213,6 +208,18 @@ mod tests {
         assert_eq!(read_suspects(&folder, last), Some(Vec::new()), "a damaged file");
         fs::remove_dir_all(&folder).unwrap();
         suspects.into_iter().map(|(group, suspect)| (group, suspect.crashes)).collect()
+    }
+
+    #[test]
+    fn commands_are_applied_singly_for_two_seconds_and_in_suspected_entries() {
+        let restarts = |replay: &ReplayFile| {
+            let second = Duration::from_secs(1);
+            assert!(replay.wants_steps(1, Index(1), second));
+            assert!(!replay.wants_steps(2, Index(5), second));
+            assert!(!replay.wants_steps(1, Index(4), Duration::ZERO));
+            assert!(replay.wants_steps(1, Index(5), Duration::ZERO));
+        };
+        crashes_after("steps", &[|replay| replay.enter(1, COMMAND), restarts]);
     }
 
     #[test]

@@ -1,6 +1,5 @@
 //! Snapshots: their schedule, their header, and their transfer between hosts.
 
-pub(crate) mod budget;
 pub(crate) mod header;
 pub(crate) mod incoming;
 pub(crate) mod outgoing;

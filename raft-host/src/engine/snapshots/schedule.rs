@@ -5,8 +5,7 @@ use std::time::Duration;
 use raftcore::progress::State as ProgressState;
 use raftcore::{Index, PeerStatus};
 
-use super::budget::Candidate;
-use crate::engine::ids::{GroupId, MemberId};
+use crate::engine::ids::MemberId;
 use crate::types::options::Options;
 
 /// The log's overhead per entry, in bytes.
@@ -60,11 +59,9 @@ impl Schedule {
         self.last_bytes + self.bytes
     }
 
-    /// Describes how much log a new snapshot of this group would free. `None` if a snapshot is
-    /// already requested or in progress.
-    pub(crate) fn as_candidate(&self, group: GroupId) -> Option<Candidate> {
-        let candidate = Candidate { group, log_bytes: self.bytes, snapshot_bytes: self.last_bytes };
-        (!self.is_saving && !self.is_wanted).then_some(candidate)
+    /// How much log another snapshot would free. Zero if one is requested or in progress.
+    pub(crate) const fn bytes_to_free(&self) -> u64 {
+        if self.is_saving || self.is_wanted { 0 } else { self.bytes }
     }
 
     /// Records that the state was loaded: it consists of the snapshot that ends at `last`, plus
@@ -152,11 +149,10 @@ impl Schedule {
         options.snapshot_bytes.max(self.last_bytes)
     }
 
-    pub(crate) fn is_due(&self, options: &Options, is_space_short: bool, now: Duration) -> bool {
+    pub(crate) fn is_due(&self, options: &Options, now: Duration) -> bool {
         let is_due = self.bytes >= self.interval_bytes(options)
             || self.entries >= options.snapshot_entries
-            || self.is_wanted
-            || is_space_short;
+            || self.is_wanted;
         is_due && self.has_news() && !self.is_saving && now >= self.retry_after
     }
 

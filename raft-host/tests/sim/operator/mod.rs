@@ -281,6 +281,7 @@ impl Simulator {
             | Feature::SmallVolume
             | Feature::LargeVolume
             | Feature::ManyGroups
+            | Feature::Harm
             | Feature::SlowLinks
             | Feature::BigSnapshots
             | Feature::ClusterNames

@@ -5,6 +5,9 @@
 //! entry of a later term is applied while the proposal is still unapplied, the proposal is lost. If
 //! this member installs a snapshot, it cannot tell whether the snapshot contains a proposal. Then
 //! only commands that are safe to repeat are proposed again.
+//!
+//! The commands that succeed are applied in the order of their calls. So no command is sent while
+//! an earlier one may be lost or a later one may be applied. See `is_in_order`.
 
 mod invariants;
 
@@ -29,19 +32,22 @@ const MAX_BATCH_BYTES: usize = 1 << 20;
 /// in flight.
 const MAX_REFUSALS: usize = 1024;
 
+const OVERTAKEN: &str = "the leader was not ready for this command, and took a later one first";
+
 /// A command that is not applied yet.
 #[derive(Debug)]
 pub(crate) struct Proposal {
     pub(crate) caller: Caller,
     pub(crate) kind: Kind,
     pub(crate) command: Vec<u8>,
+    began: Duration,
     pub(crate) deadline: Duration,
     /// Whether the command may already have been applied in an earlier attempt. Set if this member
     /// restored a snapshot while the attempt was in flight: the snapshot may contain the command,
     /// but does not show its outcome.
     may_be_applied: bool,
     /// The command's position in the order in which the calls were made. It keeps requeued commands
-    /// in order.
+    /// in order. It is zero for an urgent command.
     number: u64,
 }
 
@@ -50,9 +56,17 @@ impl Proposal {
         caller: Caller,
         kind: Kind,
         command: Vec<u8>,
+        began: Duration,
         deadline: Duration,
     ) -> Self {
-        Self { caller, kind, command, deadline, may_be_applied: false, number: 0 }
+        Self { caller, kind, command, began, deadline, may_be_applied: false, number: 0 }
+    }
+
+    /// Whether the command bypasses the queue and the window. An operator or a new client must get
+    /// through an overload, and the host's own commands are few.
+    pub(crate) const fn is_urgent(&self) -> bool {
+        use Kind::{InSession, Once, Plain, Upgrade, Verify};
+        !matches!(self.kind, Plain | InSession | Once | Upgrade | Verify)
     }
 
     const fn bytes(&self) -> usize {
@@ -103,6 +117,8 @@ pub(crate) struct Proposals {
     next: u64,
     /// How many commands were queued so far.
     pushed: u64,
+    /// The `number` of the latest command that was applied.
+    last_applied: u64,
     queue: VecDeque<Proposal>,
     queued_bytes: usize,
     /// The batches that were proposed and are not applied yet, sorted by the sequence number of
@@ -111,9 +127,9 @@ pub(crate) struct Proposals {
     in_flight_bytes: usize,
     in_flight_commands: usize,
     pub(crate) window: Window,
-    /// Whether the state machine is applying a batch. If so, the limit on in-flight commands is
-    /// doubled, so that the next batch can be replicated meanwhile.
-    pub(crate) is_applying: bool,
+    /// The limit for `in_flight_bytes`. One command may exceed it.
+    pub(crate) max_bytes: usize,
+    pub(crate) term: u64,
     /// Set after a reconnection to the leader. The in-flight commands from this call number onwards
     /// must be forwarded to the leader again.
     forward_again_from: Option<u64>,
@@ -142,29 +158,53 @@ pub(crate) struct Batch {
 
 impl Proposals {
     pub(crate) fn new(origin: Origin) -> Self {
-        Self { origin, next: 1, window: Window::new(), ..Self::default() }
+        Self {
+            origin,
+            next: 1,
+            window: Window::new(),
+            max_bytes: MAX_BATCH_BYTES,
+            ..Self::default()
+        }
     }
 
     pub(crate) fn push(&mut self, proposal: Proposal) {
         self.queued_bytes += proposal.bytes();
+        if proposal.is_urgent() {
+            return self.queue.insert(self.queue.partition_point(Proposal::is_urgent), proposal);
+        }
         self.pushed += 1;
         self.queue.push_back(Proposal { number: self.pushed, ..proposal });
-    }
-
-    /// Queues an internal command ahead of the waiting commands.
-    pub(crate) fn push_front(&mut self, proposal: Proposal) {
-        self.queued_bytes += proposal.bytes();
-        self.queue.push_front(proposal);
     }
 
     pub(crate) const fn in_flight(&self) -> usize {
         self.in_flight_commands
     }
 
-    /// How many more commands may be proposed now.
-    const fn room(&self) -> usize {
-        let batches = if self.is_applying { 2 } else { 1 };
-        (self.window.size() * batches).saturating_sub(self.in_flight_commands)
+    /// When the oldest commands in flight were proposed.
+    pub(crate) fn in_flight_since(&self) -> Option<Duration> {
+        self.in_flight.front().map(|flight| flight.since)
+    }
+
+    /// How many more commands may be proposed now, and how many bytes.
+    fn room(&self) -> (usize, usize) {
+        match self.queue.front() {
+            Some(next) if next.is_urgent() => {
+                (self.queue.partition_point(Proposal::is_urgent), MAX_BATCH_BYTES)
+            }
+            Some(next) if self.in_flight_bytes < self.max_bytes && self.is_in_order(next) => (
+                self.window.room(self.in_flight_commands),
+                MAX_BATCH_BYTES.min(self.max_bytes - self.in_flight_bytes),
+            ),
+            _ => (0, 0),
+        }
+    }
+
+    /// Whether sending this command keeps the order of the calls. Commands of an earlier term may
+    /// have to be proposed again first. And after a refusal, the leader may accept later commands.
+    fn is_in_order(&self, next: &Proposal) -> bool {
+        let last = self.in_flight.iter().rfind(|flight| !flight.calls[0].is_urgent());
+        next.number > self.last_applied
+            && last.is_none_or(|it| it.term == self.term && it.calls[0].number < next.number)
     }
 
     /// The memory used by all queued and in-flight commands.
@@ -175,7 +215,7 @@ impl Proposals {
     fn add_flight(&mut self, flight: InFlight) {
         self.in_flight_bytes += flight.calls.iter().map(Proposal::bytes).sum::<usize>();
         self.in_flight_commands += flight.calls.len();
-        self.window.on_sent(self.in_flight_commands);
+        self.window.on_sent(flight.calls.len(), self.in_flight_commands);
         self.in_flight.push_back(flight);
     }
 
@@ -188,11 +228,15 @@ impl Proposals {
     }
 
     pub(crate) fn is_waiting(&self) -> bool {
-        self.may_send() || !self.forwarded.is_empty() || self.forward_again_from.is_some()
+        self.may_send() || self.has_forwarded() || self.forward_again_from.is_some()
+    }
+
+    pub(crate) const fn has_forwarded(&self) -> bool {
+        !self.forwarded.is_empty()
     }
 
     fn may_send(&self) -> bool {
-        self.room() > 0 && self.may_send_next()
+        self.room().0 > 0 && self.may_send_next()
     }
 
     /// Whether the first queued command may be proposed. A membership request waits while an
@@ -221,9 +265,9 @@ impl Proposals {
     /// tight. It is enough unless a command is very long.
     fn next_bytes(&self) -> usize {
         let not_written = self.queue.len() * (CALL_BYTES - command::COMMAND_HEADER);
-        let share = self.room().min(self.queue.len()) as f64 / self.queue.len().max(1) as f64;
-        (((self.queued_bytes - not_written) as f64 * share) as usize).min(MAX_BATCH_BYTES)
-            + CALL_BYTES
+        let (commands, bytes) = self.room();
+        let share = commands.min(self.queue.len()) as f64 / self.queue.len().max(1) as f64;
+        (((self.queued_bytes - not_written) as f64 * share) as usize).min(bytes) + CALL_BYTES
     }
 
     /// Dequeues a batch of commands, and encodes it as one part of a log entry. An entry can hold
@@ -231,9 +275,9 @@ impl Proposals {
     /// number of the first command, the buffer, and the dequeued proposals.
     fn next_part(&mut self, before: Vec<u8>) -> (u64, Vec<u8>, Vec<Proposal>) {
         let mut part = PartWriter::after(before, self.origin, self.next);
-        let room = self.room();
+        let (room, bytes) = self.room();
         let mut calls = Vec::with_capacity(self.queue.len().min(room).min(1024));
-        while part.len() < MAX_BATCH_BYTES
+        while (calls.is_empty() || part.len() < bytes)
             && calls.len() < room
             && self.may_send_next()
             && let Some(proposal) = self.queue.pop_front()
@@ -269,7 +313,7 @@ impl Proposals {
             (None, entry, Vec::new())
         };
         let mut forwarded = Vec::new();
-        while entry.len() < MAX_BATCH_BYTES && !self.forwarded.is_empty() {
+        while entry.len() < MAX_BATCH_BYTES && self.has_forwarded() {
             let next = self.forwarded.remove(0);
             entry.put_raw(&next.part);
             forwarded.push(next);
@@ -303,7 +347,8 @@ impl Proposals {
         let earlier = self.queue.iter().take_while(|proposal| proposal.number < first).count();
         self.queue.rotate_left(earlier);
         for proposal in calls.into_iter().rev().filter(|proposal| proposal.caller.is_some()) {
-            self.push_front(proposal);
+            self.queued_bytes += proposal.bytes();
+            self.queue.push_front(proposal);
         }
         self.queue.rotate_right(earlier);
     }
@@ -404,11 +449,14 @@ impl Proposals {
         out: &mut Outbox,
     ) -> Option<Vec<Proposal>> {
         if part.origin != self.origin {
-            self.window.on_other(part.origin);
             return None;
         }
         let flight = self.remove_flight(part.first)?;
         out.metrics.commit_times.observe(out.stopwatch.saturating_sub(flight.since));
+        if !flight.calls[0].is_urgent() {
+            self.window.on_applied(flight.calls.len());
+            self.last_applied = flight.calls[0].number;
+        }
         Some(flight.calls)
     }
 
@@ -432,6 +480,11 @@ impl Proposals {
         let overtaken = self.take_in_flight(|flight| flight.term <= term);
         let reason = "this member restored a snapshot that may contain the command";
         let error = Error::unknown(reason);
+        // A requeued command must not be applied after later ones that the snapshot contains.
+        let latest = overtaken.iter().map(|flight| flight.calls[0].number).max().unwrap_or(0);
+        self.refuse_queued(out, |it| {
+            (1..latest).contains(&it.number).then(|| Error::not_accepted(OVERTAKEN))
+        });
         for flight in overtaken.into_iter().rev() {
             let (mut again, unknown): (Vec<_>, Vec<_>) =
                 flight.calls.into_iter().partition(|proposal| can_be_repeated(proposal.kind));
@@ -466,22 +519,19 @@ impl Proposals {
         self.take_in_flight(|flight| flight.calls.iter().all(is_late));
     }
 
-    /// Called on each tick to shed load. Refuses the application's queued commands that would not
-    /// be applied before their deadline.
-    pub(crate) fn refuse_excess(&mut self, now: Duration, out: &mut Outbox) {
-        const REASON: &str = "commands arrive faster than the state machine applies them, and \
-                              this command would time out: retry after a pause";
-        self.window.tick(self.in_flight_commands, self.queue.is_empty());
-        let mut ahead = self.in_flight_commands;
-        self.queue.retain(|proposal| {
-            let is_refused = matches!(proposal.kind, Kind::Plain | Kind::InSession | Kind::Once)
-                && self.window.is_too_late(ahead, proposal.deadline.saturating_sub(now));
-            if is_refused {
-                self.queued_bytes -= proposal.bytes();
-                proposal.answer(Err(Error::not_accepted(REASON)), out);
-            }
-            ahead += usize::from(!is_refused);
-            !is_refused
+    /// Refuses the commands that have waited behind others for three quarters of their timeout.
+    /// Sent any later, they would risk an unknown outcome. Also refuses those that later commands
+    /// have overtaken.
+    pub(crate) fn refuse_late(&mut self, now: Duration, why: &str, out: &mut Outbox) {
+        if self.queue.len() <= self.room().0 {
+            return;
+        }
+        let last_applied = self.last_applied;
+        self.refuse_queued(out, |it| {
+            let is_late = it.deadline.saturating_sub(now) <= now.saturating_sub(it.began) / 3;
+            let reason = if it.number < last_applied { OVERTAKEN } else { why };
+            (!it.is_urgent() && (is_late || it.number < last_applied))
+                .then(|| Error::not_accepted(reason))
         });
     }
 
@@ -544,11 +594,11 @@ mod tests {
     fn proposal(call: u64) -> Proposal {
         let kind = Kind::Plain;
         let command = vec![call as u8];
-        Proposal::new(Some(CallId(call)), kind, command, Duration::from_secs(call))
+        Proposal::new(Some(CallId(call)), kind, command, Duration::ZERO, Duration::from_secs(call))
     }
 
     fn with_calls(calls: std::ops::Range<u64>) -> Proposals {
-        let mut proposals = Proposals::new(Origin(7));
+        let mut proposals = Proposals { term: 5, ..Proposals::new(Origin(7)) };
         calls.for_each(|call| proposals.push(proposal(call)));
         proposals
     }
@@ -581,7 +631,7 @@ mod tests {
 
     #[test]
     fn commands_refused_by_the_leader_keep_their_order() {
-        let mut proposals = Proposals::new(Origin(7));
+        let mut proposals = with_calls(0..0);
         for call in 1..=3 {
             proposals.push(proposal(call));
             proposals.next_to_forward(5, Duration::ZERO).unwrap();
@@ -592,6 +642,21 @@ mod tests {
         });
         let calls: Vec<u8> = proposals.queue.iter().map(|proposal| proposal.command[0]).collect();
         assert_eq!(calls, [1, 2, 3, 4]);
+    }
+
+    #[test]
+    fn a_refused_command_fails_if_the_leader_has_accepted_a_later_one() {
+        let mut proposals = with_calls(8..9);
+        let mut out = Outbox::default();
+        proposals.next_to_forward(5, Duration::ZERO).unwrap();
+        proposals.push(proposal(9));
+        let later = proposals.next_to_forward(5, Duration::ZERO).unwrap();
+        proposals.on_not_proposed(Origin(7), 1, None, &mut out);
+        assert!(!proposals.is_waiting());
+        proposals.take_callers(&Part::check(&later).unwrap(), &mut out).unwrap();
+        assert!(!proposals.is_waiting());
+        proposals.refuse_late(Duration::ZERO, "late", &mut out);
+        assert!(matches!(out.answers(), [(8, Err(Error { kind: ErrorKind::NotAccepted, .. }))]));
     }
 
     #[test]

@@ -93,7 +93,7 @@ impl Running {
     /// can be traced to one of those commands.
     pub(super) fn notes(&self, batches: &[StorageApply]) -> Option<Notes> {
         let file = Arc::clone(&self.work.replaying.as_ref()?.file);
-        Some(Notes::new(file, self.tag.group, self.commit(), last_of(batches)))
+        Some(Notes::new(file, self.tag.group, last_of(batches)))
     }
 
     /// Stops recording which commands this member is applying, once the member has caught up. The

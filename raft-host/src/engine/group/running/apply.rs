@@ -2,13 +2,10 @@
 //! calls that proposed them. The commands in these entries have already been applied to the state
 //! machine, by a job in `machine::apply`.
 
-use std::time::Duration;
-
 use raftcore::{Entry, Index};
 
 use super::Running;
 use crate::engine::commands::proposals::Proposal;
-use crate::engine::commands::window::Sample;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
@@ -32,14 +29,6 @@ struct Results {
     unknown: Option<Error>,
 }
 
-/// The time budget for applying one batch of commands. At most one batch is queued behind the batch
-/// being applied, so the budget also bounds how long queued work waits. The budget is at most a
-/// third of the election timeout, so that the member still counts as keeping up. It is at most a
-/// tenth of the call timeout, because a read must wait for both batches.
-fn apply_budget(context: &Context) -> Duration {
-    (context.election_timeout() / 3).min(context.settings.options.timeout / 10)
-}
-
 impl Running {
     /// Called after these entries were applied to the state machine.
     pub(super) fn on_applied(
@@ -52,8 +41,6 @@ impl Running {
         self.note_failure(&application, context)?;
         let (last, to_digest) = application.to_digest.take().unwrap_or((Index(u64::MAX), vec![]));
         let Application { batches, results, has_member_requests, mut failure, .. } = application;
-        let commands = results.len();
-        let in_flight = self.calls.proposals.in_flight();
         let unknown = |(_, it): &(_, Failure)| Error::unknown(it.to_string());
         let unknown = failure.as_ref().map(unknown);
         let mut results = Results { rest: results.into_iter(), has_member_requests, unknown };
@@ -82,12 +69,6 @@ impl Running {
                 unfinished.push(batch);
             }
         }
-        let sample = Sample {
-            commands,
-            own_commands: in_flight - self.calls.proposals.in_flight(),
-            took: context.out.stopwatch.saturating_sub(self.work.apply_began),
-        };
-        self.calls.proposals.window.on_applied(&sample, apply_budget(context));
         self.to_apply.splice(..0, unfinished);
         self.digests.wanted = to_digest;
         self.drop_lost_skips(context)?;

@@ -7,7 +7,6 @@ use raftcore::{Entries, Index};
 use super::Running;
 use crate::engine::context::Context;
 use crate::engine::snapshots::schedule::ENTRY_BYTES;
-use crate::engine::state::members::Member;
 
 /// The limit on unapplied entries is multiplied by this factor while a snapshot is being restored.
 /// Reaching the limit pauses replication to this member. A pause during a restore would leave the
@@ -26,10 +25,6 @@ pub(super) struct Backlog {
     /// previous tick are still unapplied.
     pub(super) is_late: bool,
     pub(super) is_too_long: bool,
-    /// Whether a stuck commit index blocks new commands. Uncommitted entries cannot be applied, so
-    /// more commands would only lengthen the backlog. Set when the backlog is over its limit and
-    /// uncommitted entries make no progress.
-    is_blocked: bool,
 }
 
 impl Backlog {
@@ -55,8 +50,7 @@ impl Backlog {
 impl Running {
     /// Checks whether the entries that are stored but not yet applied exceed their size limit. The
     /// entries of all groups on the host count towards the limit. If it is exceeded, replication to
-    /// this member is paused only if its own state machine is lagging. For a leader, see
-    /// `is_overloaded`.
+    /// this member is paused only if its own state machine is lagging.
     pub(super) fn tick_backlog(&mut self, context: &mut Context) {
         let applied = self.applied_index();
         if applied >= self.last_index() {
@@ -69,14 +63,10 @@ impl Running {
         self.backlog.commit = self.commit();
         let limit = self.snapshots.interval_bytes(&context.settings.options);
         let limit = limit.saturating_mul(if self.work.is_restoring { RESTORE_FACTOR } else { 1 });
-        let limit = limit.min(context.disk.space.max_backlog_bytes());
+        let limit = limit.min(context.disk.space.limits.backlog_bytes);
         self.backlog.has_commit_advanced = self.backlog.commit > commit;
         self.backlog.is_late = applied < commit;
-        let is_over_limit = context.backlog_bytes > limit;
-        self.backlog.is_too_long = is_over_limit && self.backlog.is_late;
-        self.backlog.is_blocked = is_over_limit
-            && !self.backlog.has_commit_advanced
-            && self.backlog.commit < self.last_index();
+        self.backlog.is_too_long = context.backlog_bytes > limit && self.backlog.is_late;
         if self.backlog.is_too_long
             && self.observe_self(context).lag.delay() > context.election_timeout()
         {
@@ -84,15 +74,5 @@ impl Running {
                           accepts no more entries until it has applied its backlog";
             self.warn(context, reason);
         }
-    }
-
-    /// On the leader: whether new commands must wait because too many entries are unapplied. They
-    /// always wait if the commit index is stuck. If only the leader's state machine is slow, a
-    /// voter without a backlog can take over leadership. Commands then wait only when there is no
-    /// such voter.
-    pub(super) fn is_overloaded(&self, context: &Context) -> bool {
-        let is_free = |voter: &Member| !self.observe(voter, context).health_report.has_backlog;
-        self.backlog.is_blocked
-            || self.backlog.is_too_long && !self.successors(context).any(is_free)
     }
 }

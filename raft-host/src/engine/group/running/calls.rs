@@ -136,11 +136,28 @@ impl Running {
         }
     }
 
+    fn tick_window(&mut self, context: &Context) {
+        let own_wait = self.own_wait(context);
+        let proposals = &mut self.calls.proposals;
+        if !self.to_apply.is_empty() {
+            proposals.window.overlaps = false;
+        } else if !proposals.window.is_applying {
+            let is_far = |since| context.now() > since + context.tick() / 2;
+            proposals.window.overlaps = proposals.in_flight_since().is_some_and(is_far);
+        }
+        proposals.window.tick(
+            proposals.in_flight(),
+            own_wait,
+            self.health.from_leader.wait,
+            context,
+        );
+    }
+
     /// Completes the calls whose condition is met, and fails those whose deadline has passed.
     pub(super) fn tick_calls(&mut self, context: &mut Context) {
         self.pursue_waits(context);
         self.forget_late_commands(context);
-        self.calls.proposals.refuse_excess(context.now(), &mut context.out);
+        self.tick_window(context);
         if self.calls.is_empty() {
             return;
         }
@@ -155,6 +172,16 @@ impl Running {
             .map(|route| route.host.0)
             .collect();
         let has_leader = self.leader().is_some();
+        if has_leader {
+            let why = if self.health.keeps_up() {
+                "commands arrive faster than the group commits and applies them, and this one has \
+                 waited for most of its timeout: retry after a pause"
+            } else {
+                "this member's state machine is behind, and the command has waited for most of its \
+                 timeout: retry after a pause, or on a member that is ready"
+            };
+            self.calls.proposals.refuse_late(context.now(), why, &mut context.out);
+        }
         let is_quorum_lost = self.is_quorum_lost(context);
         let has_disagreement = self.voters().any(|voter| self.skips.disagrees_with(voter.id));
         let is_disk_full = context.disk.is_space_short;
@@ -162,6 +189,7 @@ impl Running {
         let are_followers_unwell = self.is_leader()
             && !self.can_commit(context)
             && self.is_majority(|voter| self.health_of(voter, context).is_running());
+        let unwell = are_followers_unwell.then(|| self.why_no_commit(context));
         let Context { peers, out, clocks, .. } = context;
         self.calls.expire(clocks.now, peers, out, |kind| {
             let reason = match kind {
@@ -172,11 +200,7 @@ impl Running {
                     "the call timed out because earlier commands are still waiting for this \
                      member's state machine"
                 }
-                _ if are_followers_unwell => {
-                    "the call timed out: too few voters accept entries, because their state \
-                     machines are too slow or their disks are full. See each member's `health` \
-                     in the leader's status"
-                }
+                _ if let Some(reason) = &unwell => reason,
                 ErrorKind::OutcomeUnknown => {
                     "the call's outcome was not confirmed before the timeout"
                 }

@@ -66,8 +66,8 @@ impl Running {
             self.deadline_timer.repeat_after = now + context.tick();
             if !self.calls.proposals.has(Kind::Timer) {
                 let timeout = now.saturating_add(context.settings.options.timeout);
-                let entry = Proposal::new(None, Kind::Timer, Vec::new(), timeout);
-                self.calls.proposals.push_front(entry);
+                let entry = Proposal::new(None, Kind::Timer, Vec::new(), now, timeout);
+                self.calls.proposals.push(entry);
             }
         }
         self.deadline_timer.alarm = Some(self.deadline_timer.repeat_after);

@@ -1,5 +1,8 @@
-//! Hands over leadership: at the application's request, because this member is unhealthy, or to
-//! balance leaders across hosts.
+//! Whether the leader hands over, and to whom. `successor` decides for every reason.
+//!
+//! Hand-overs that do not help must not repeat quickly. So each one for slowness, or for a failed
+//! leader-only task, doubles the wait before the next. The members tell each other about those for
+//! slowness, so that the next leader waits longer too.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -10,32 +13,74 @@ use raftcore::{Index, PeerStatus};
 use super::Running;
 use super::health::reports_health;
 use crate::engine::context::Context;
+use crate::engine::failure::Failure;
+use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{MemberId, mix};
 use crate::engine::rules::replies::Confirmation;
 use crate::engine::rules::waits::Until;
 use crate::engine::state::members::Member;
 use crate::types::status::Health;
 
-/// How long a leader must be unhealthy before it transfers leadership, in election timeouts. The
-/// leader waits because the fault may be transient.
-const UNWELL_ELECTION_TIMEOUTS: u32 = 2;
-/// An unhealthy leader transfers leadership only after another voter has been healthier for some
-/// time. That time varies, and this is its upper limit, in election timeouts.
-const MAX_BETTER_ELECTION_TIMEOUTS: u32 = 5;
+/// The longest wait before a hand-over, in election timeouts.
+const MAX_WAIT: u32 = 30;
+/// After this many election timeouts without another one, a hand-over for slowness has helped.
+const FORGET_SLOWNESS: u32 = 60;
+/// The same for a failed task. It is longer, because each member counts only its own failures.
+const FORGET_FAILURE: u32 = 300;
+/// How long a planned hand-over waits for a voter to be fit for it, in election timeouts.
+const PATIENCE: u32 = 2;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Reason {
+    /// The application has asked for it, closes the group, or removes this member.
+    Requested,
+    /// This member is unhealthy, or reaches too few voters that accept entries.
+    Unwell,
+    /// The application's leader-only task has stopped. It starts again only in a new term.
+    Resigned,
+    /// This member's host leads more groups than the host of the given member.
+    Balance(MemberId),
+}
+
+/// The leader's state. It is dropped when the term ends.
 #[derive(Default)]
 pub(super) struct HandOver {
     /// The earliest time for the next leadership transfer. A transfer blocks commands for up to an
     /// election timeout, so a gap between transfers is needed to let commands through.
     not_before: Duration,
-    /// `unwell_since` is the time when this leader became unhealthy. `better_since` is the time
-    /// since which another voter has been healthier than this leader.
-    unwell_since: Option<Duration>,
-    better_since: Option<Duration>,
-    /// A leadership transfer that was requested with `offer_leadership` and is still pending. Holds
-    /// the target voter, the log index that it must apply before the transfer, and the time at
-    /// which the request expires.
-    offer: Option<(MemberId, Index, Duration)>,
+    /// Since when another voter would have been the better leader.
+    outdone_since: Option<Duration>,
+    plan: Option<Plan>,
+}
+
+/// A hand-over from the time `due` on, to a voter that has applied the entry `commit`.
+#[derive(Clone, Copy)]
+struct Plan {
+    reason: Reason,
+    due: Duration,
+    commit: Index,
+}
+
+/// Counts the recent hand-overs. It outlasts the term.
+#[derive(Default)]
+pub(super) struct Backoff {
+    count: u64,
+    until: Duration,
+}
+
+impl Backoff {
+    fn count(&self, context: &Context) -> u64 {
+        if context.now() < self.until { self.count } else { 0 }
+    }
+
+    fn new(count: u64, timeouts: u32, context: &Context) -> Self {
+        Self { count: count.min(8), until: context.after_timeouts(timeouts) }
+    }
+}
+
+/// The wait after `count` hand-overs: 0, 1, 2, 4 and so on election timeouts.
+fn wait_after(count: u64, context: &Context) -> Duration {
+    context.election_timeout() * MAX_WAIT.min((1 << count) / 2)
 }
 
 impl Running {
@@ -50,182 +95,193 @@ impl Running {
     /// Whether a leadership transfer is wanted. While this is true, the group must keep ticking
     /// even if it is idle, because a transfer needs recent responses from the voters.
     pub(super) fn is_handing_over(&self, context: &Context) -> bool {
-        let is_planned = |it: &HandOver| it.offer.is_some() || it.better_since.is_some();
+        let is_planned = |it: &HandOver| it.plan.is_some() || it.outdone_since.is_some();
         self.must_hand_over(context)
-            || self.has_resigned()
             || self.calls.waits.any(|until| matches!(until, Until::Leads(_)))
             || self.leadership.as_ref().is_some_and(|leadership| is_planned(&leadership.hand_over))
     }
 
-    pub(super) fn tick_hand_over(&mut self, context: &mut Context) {
-        let Some(leadership) = &mut self.leadership else { return };
-        if self.node.basic_status().transferring_to.is_some() {
-            leadership.hand_over.not_before = context.after_timeouts(1);
-        }
-        leadership.hand_over.offer.take_if(|(.., until)| context.now() > *until);
-        if let Some((offered, commit, _)) = leadership.hand_over.offer {
-            let offered = self.successors(context).filter(|voter| voter.id == offered).collect();
-            let recipient = self.having_applied(offered, commit, context);
-            self.hand_over_among(|member| recipient.contains(&member), context);
-        }
-        self.hand_over_if_unwell(context);
+    fn planned(&self) -> Option<Plan> {
+        self.leadership.as_ref()?.hand_over.plan
     }
 
-    /// Transfers leadership if this leader stays unhealthy while another voter is healthier. A slow
-    /// command can make all members unhealthy, and one of them may finish it slightly earlier. A
-    /// transfer to that member would be useless. So the transfer starts only if some voter has been
-    /// healthier for a substantial part of the time that the leader has been unhealthy.
-    fn hand_over_if_unwell(&mut self, context: &mut Context) {
+    fn plan_hand_over(&mut self, reason: Reason, due: Duration, context: &Context) {
+        let commit = self.commit();
+        if let Some(leadership) = &mut self.leadership {
+            leadership.hand_over.plan = Some(Plan { reason, due, commit });
+            self.wake(context);
+        }
+    }
+
+    /// Plans a hand-over that balances the hosts. It would undo those for slowness, so it is left
+    /// out once they have repeated.
+    pub(crate) fn offer_leadership(&mut self, member: MemberId, context: &Context) {
+        if self.slowness.count(context) < 2 && self.watched_term() > 0 {
+            self.plan_hand_over(Reason::Balance(member), context.now(), context);
+        }
+    }
+
+    /// Plans the end of `term`, if this member still leads in it.
+    pub(crate) fn resign(&mut self, term: u64, context: &mut Context) {
+        if term > 0 && term == self.watched_term() {
+            let count = self.failures.count(context);
+            self.failures = Backoff::new(count + 1, FORGET_FAILURE, context);
+            self.plan_hand_over(
+                Reason::Resigned,
+                context.now() + wait_after(count, context),
+                context,
+            );
+            self.finish_waits(context);
+        }
+    }
+
+    /// The term that `watch_leadership` returns: zero unless this member leads and has not
+    /// resigned.
+    pub(super) fn watched_term(&self) -> u64 {
+        let has_resigned = self.planned().is_some_and(|plan| plan.reason == Reason::Resigned);
+        if has_resigned { 0 } else { self.leading_term() }
+    }
+
+    pub(super) fn tick_hand_over(&mut self, context: &mut Context) -> Result<(), Failure> {
+        self.hand_over_if_outdone(context);
+        let Some(plan) = self.planned().filter(|it| it.due <= context.now()) else { return Ok(()) };
+        let is_hopeless = context.now() > plan.due + context.election_timeout() * PATIENCE
+            || self.successor(Reason::Requested, context).is_none();
+        if !is_hopeless {
+            self.hand_over(plan.reason, context);
+        } else if plan.reason == Reason::Resigned && self.is_leader() {
+            // Allow blocking disk reads: a candidate reads its unapplied entries, which may be only
+            // on disk.
+            self.node.storage().may_wait.set(true);
+            self.node.renew_term()?;
+        } else if let Some(leadership) = &mut self.leadership {
+            leadership.hand_over.plan = None;
+        }
+        Ok(())
+    }
+
+    /// Hands over once another voter has been the better leader for two election timeouts, and for
+    /// longer after hand-overs for slowness. The wait lets a fault pass, such as a slow command
+    /// that one member finishes a little earlier.
+    fn hand_over_if_outdone(&mut self, context: &mut Context) {
         let now = context.now();
-        let timeout = context.election_timeout();
-        let health = self.own_health(context);
-        let is_well = health == Health::Healthy && self.can_commit(context);
-        let better = match health {
-            _ if is_well => Vec::new(),
-            Health::Healthy => self.better_connected_voters(context),
-            _ => self.better_voters(context),
-        };
+        let is_outdone = self.is_leader() && self.successor(Reason::Unwell, context).is_some();
         let Some(state) = self.leadership.as_mut().map(|it| &mut it.hand_over) else { return };
-        state.unwell_since = (!is_well).then(|| state.unwell_since.unwrap_or(now));
-        state.better_since = (!better.is_empty()).then(|| state.better_since.unwrap_or(now));
-        let (Some(unwell), Some(overtaken)) = (state.unwell_since, state.better_since) else {
-            return;
+        if self.node.basic_status().transferring_to.is_some() {
+            state.not_before = context.after_timeouts(1);
+        }
+        state.outdone_since = is_outdone.then(|| state.outdone_since.unwrap_or(now));
+        let Some(since) = state.outdone_since else { return };
+        let (cause, is_slow) = match self.own_health(context) {
+            Health::DiskFull => ("its disk is full", false),
+            Health::Healthy => ("it reaches too few voters that accept entries", false),
+            Health::SlowDisk => ("its disk is slow", true),
+            _ => ("its state machine is behind in applying committed entries", true),
         };
-        let lead =
-            ((overtaken - unwell) / 2).clamp(timeout, timeout * MAX_BETTER_ELECTION_TIMEOUTS);
-        if now >= unwell + timeout * UNWELL_ELECTION_TIMEOUTS && now >= overtaken + lead {
-            let cause = match health {
-                Health::DiskFull => "its disk is full",
-                Health::SlowDisk => "its disk is slow",
-                Health::Healthy => "it reaches too few voters that accept entries",
-                _ => "its state machine is behind in applying committed entries",
-            };
+        let count = self.slowness.count(context);
+        let is_due = now >= since + wait_after(if is_slow { count + 2 } else { 2 }, context);
+        if is_due && self.hand_over(Reason::Unwell, context) {
             self.warn(context, format!("this member hands over leadership, because {cause}"));
-            self.hand_over_among(|member| better.contains(&member), context);
+            if is_slow {
+                self.on_slow_leader(count + 1, context);
+                self.send_to_others(&GroupFrame::SlowLeader { count: count + 1 }, context);
+            }
         }
     }
 
-    /// Whether a majority of voters accepts new entries. A voter with a full disk or too many
-    /// unapplied entries stores no new entries, but still responds to heartbeats. If the leader
-    /// needs such voters for a majority, it cannot commit, yet Raft alone would never make it step
-    /// down.
-    pub(super) fn can_commit(&self, context: &Context) -> bool {
-        self.is_majority(|voter| {
+    pub(super) fn on_slow_leader(&mut self, count: u64, context: &Context) {
+        self.slowness = Backoff::new(count, FORGET_SLOWNESS, context);
+    }
+
+    /// Starts a transfer if there is a successor that can take over now. Returns whether it has.
+    pub(super) fn hand_over(&mut self, reason: Reason, context: &mut Context) -> bool {
+        // A new leader has no health reports yet. So it chooses a voter that seems to lag only
+        // after they have had an election timeout to arrive.
+        let timeout = context.election_timeout();
+        let has_reports = self.leadership.as_ref().is_some_and(|it| it.clock >= timeout);
+        let successor = self.successor(reason, context).filter(|(health, id)| {
+            (health.is_ready() || has_reports) && self.may_transfer_to(*id, context)
+        });
+        self.node.basic_status().transferring_to.is_none()
+            && successor
+                .and_then(|(_, id)| id.node())
+                .is_some_and(|id| self.node.transfer_leader(id).is_ok())
+    }
+
+    /// The voter that should lead instead of this member, if there is one, with its health.
+    fn successor(&self, reason: Reason, context: &mut Context) -> Option<(Health, MemberId)> {
+        let timeout = context.election_timeout();
+        let own = self.observe_self(context);
+        let is_healthy = own.health(timeout) == Health::Healthy;
+        if reason == Reason::Unwell {
+            let may_help =
+                if is_healthy { !self.can_commit(context) } else { self.has_space(context) };
+            may_help.then_some(())?;
+        }
+        let commit = self.planned().map_or(Index::ZERO, |plan| plan.commit);
+        let ranked = self.voters().filter(|voter| voter.id != self.own).filter_map(|voter| {
             let seen = self.observe(voter, context);
-            seen.health(context.election_timeout()).can_store() && !seen.health_report.has_backlog
-        })
+            let health = seen.health(timeout);
+            let is_fit = health == Health::Healthy && voter.leaving.is_none();
+            let is_eligible = match reason {
+                Reason::Requested => health.is_running(),
+                Reason::Unwell if is_healthy => {
+                    is_fit && seen.health_report.live_voters > own.health_report.live_voters
+                }
+                // Even a voter that is being removed will do. An unhealthy leader may be unable to
+                // complete or refuse the removal, and the group would stay stuck.
+                Reason::Unwell => {
+                    seen.is_better_than(&own, timeout)
+                        && self.has_applied(voter, Index::ZERO, context)
+                }
+                Reason::Balance(member) if member != voter.id => false,
+                _ => is_fit && self.has_applied(voter, commit, context),
+            };
+            // A failing task goes round the voters. Each group breaks other ties differently.
+            let turn = (reason == Reason::Resigned).then(|| voter.id.0.wrapping_sub(self.own.0));
+            let rank = (
+                voter.leaving.is_none(),
+                Reverse((health, turn)),
+                is_eligible && self.may_transfer_to(voter.id, context),
+                reports_health(self.route_of(voter), context),
+                seen.health_report.applied,
+                mix(self.tag.group.0 ^ mix(voter.id.0)),
+            );
+            is_eligible.then_some((rank, (health, voter.id)))
+        });
+        ranked.max().map(|(_, successor)| successor)
     }
 
-    /// The healthy voters that are connected to more voters than this member is.
-    fn better_connected_voters(&self, context: &Context) -> Vec<MemberId> {
-        let own = self.observe_self(context).health_report.live_voters;
-        let reaches_more =
-            |voter: &&Member| self.observe(voter, context).health_report.live_voters > own;
-        self.successors(context).filter(reaches_more).map(|voter| voter.id).collect()
-    }
-
-    /// The voters that are healthier than this member.
-    fn better_voters(&self, context: &mut Context) -> Vec<MemberId> {
-        // A transfer helps only if the successor can commit. That needs a majority of voters with
-        // free disk space. A voter that looks down from here may be reachable from the successor,
-        // so it may count. But if that voter really is down, the successor needs this member's vote
-        // to win the election. Voting needs a disk write, and this member's disk may be full. So
-        // count a down voter only if this member can still store a vote.
+    /// Whether a majority of the voters may have the disk space that a successor needs to commit.
+    ///
+    /// A voter that looks down from here may be reachable from the successor. But if it really is
+    /// down, the successor needs this member's vote. So it counts only if that vote can be stored.
+    fn has_space(&self, context: &Context) -> bool {
         let can_vote = context.disk.folder.allocated_bytes() > 0;
         let may_store = |health: Health| health.can_store() || health == Health::Down && can_vote;
-        if !self.is_majority(|voter| may_store(self.health_of(voter, context))) {
-            return Vec::new();
+        self.is_majority(|voter| may_store(self.health_of(voter, context)))
+    }
+
+    /// Whether a voter has applied the entry at `index`. Hosts with a protocol version below 3 send
+    /// no health reports, so they are asked to confirm that they have, and that they keep up.
+    fn has_applied(&self, voter: &Member, index: Index, context: &mut Context) -> bool {
+        let route = self.route_of(voter);
+        if reports_health(route, context) {
+            return self.observe(voter, context).health_report.applied >= index;
         }
-        let own = self.observe_self(context);
-        let timeout = context.election_timeout();
-        // Consider every voter as a successor, even one that is waiting to be removed. An unhealthy
-        // leader may be unable to commit anything. It can then neither complete nor refuse the
-        // removal. If that voter is the only healthier one, excluding it would leave the group
-        // stuck.
-        let is_better =
-            |voter: &&Member| self.observe(voter, context).is_better_than(&own, timeout);
-        self.having_applied(self.voters().filter(is_better).collect(), Index::ZERO, context)
+        self.ask_for_confirmation(voter, context);
+        let asked = context.now().saturating_sub(context.election_timeout());
+        let wanted = Confirmation { applied: index, asked };
+        self.confirmations.confirms(route, wanted, &context.peers.directory)
     }
 
-    /// Returns the ids of the `voters` that have applied the entry at `index`, according to their
-    /// health reports. Hosts with a protocol version below 3 send no health reports, and a match
-    /// index shows only what is stored, not what is applied. So this function asks each such host
-    /// to confirm that it has applied the entry and is keeping up.
-    fn having_applied(
-        &self,
-        voters: Vec<&Member>,
-        index: Index,
-        context: &mut Context,
-    ) -> Vec<MemberId> {
-        let lately = context.now().saturating_sub(context.election_timeout());
-        let wanted = Confirmation { applied: index, asked: lately };
-        let has_applied = |voter: &&Member| {
-            if reports_health(self.route_of(voter), context) {
-                return self.observe(voter, context).health_report.applied >= index;
-            }
-            self.ask_for_confirmation(voter, context);
-            self.confirmations.confirms(self.route_of(voter), wanted, &context.peers.directory)
-        };
-        voters.into_iter().filter(has_applied).map(|voter| voter.id).collect()
-    }
-
-    /// On the leader: the other healthy voters whose removal is not pending. The host may transfer
-    /// leadership to one of them, to balance leaders across hosts.
+    /// On the leader: the other healthy voters whose removal is not pending.
     pub(crate) fn successors(&self, context: &Context) -> impl Iterator<Item = &Member> {
         self.voters().filter(|voter| {
             voter.id != self.own
                 && voter.leaving.is_none()
                 && self.health_of(voter, context) == Health::Healthy
         })
-    }
-
-    /// On the leader: plans a transfer of leadership to `member`. The transfer starts on a later
-    /// tick, once `member` is healthy and has applied everything committed so far. The plan is
-    /// dropped if that does not happen within one election timeout.
-    pub(crate) fn offer_leadership(&mut self, member: MemberId, context: &Context) {
-        if let Some(leadership) = &mut self.leadership {
-            let until = context.after_timeouts(1);
-            leadership.hand_over.offer = Some((member, self.node.hard_state().commit, until));
-            self.wake(context);
-        }
-    }
-
-    pub(super) fn hand_over(&mut self, context: &Context) {
-        self.hand_over_among(|_| true, context);
-    }
-
-    /// On the leader: transfers leadership to the healthiest eligible voter, preferably one that is
-    /// not being removed. Each group breaks ties between equally healthy voters differently.
-    fn hand_over_among(&mut self, is_eligible: impl Fn(MemberId) -> bool, context: &Context) {
-        let Some(leadership) = &self.leadership else { return };
-        if self.node.basic_status().transferring_to.is_some() {
-            return;
-        }
-        let timeout = context.election_timeout();
-        let others = self.voters().filter(|voter| voter.id != self.own && is_eligible(voter.id));
-        let ranked = others.filter_map(|voter| {
-            let seen = self.observe(voter, context);
-            let health = Some(seen.health(timeout)).filter(|health| health.is_running())?;
-            let rank = (
-                voter.leaving.is_none(),
-                Reverse(health),
-                self.may_transfer_to(voter.id, context),
-                reports_health(self.route_of(voter), context),
-                seen.health_report.applied,
-                mix(self.tag.group.0 ^ mix(voter.id.0)),
-            );
-            Some((rank, voter.id))
-        });
-        let Some(((_, Reverse(health), true, ..), successor)) = ranked.max() else { return };
-        // Transfer immediately if health reports show that the successor keeps up with the log.
-        // Otherwise transfer only once this member has led for one election timeout. A new leader
-        // has no health reports yet, and the delay gives them time to arrive.
-        if let Some(successor) = successor.node()
-            && (health.is_ready() || leadership.clock >= timeout)
-        {
-            // If the node rejects the transfer, the caller retries on the next tick.
-            let _ = self.node.transfer_leader(successor);
-        }
     }
 
     /// Whether the voter can take over leadership soon. A transfer blocks commands, so it is

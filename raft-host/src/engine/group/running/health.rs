@@ -9,7 +9,7 @@ use super::Running;
 use crate::engine::context::{Context, TICKS_PER_ELECTION};
 use crate::engine::formats::Version;
 use crate::engine::formats::frame::GroupFrame;
-use crate::engine::formats::health_report::HealthReport;
+use crate::engine::formats::health_report::{HealthReport, LeaderReport};
 use crate::engine::health::{Lag, Observation};
 use crate::engine::ids::{Endpoint, MemberId, Route};
 use crate::engine::rules::view::{GroupView, MemberView};
@@ -31,7 +31,11 @@ pub(super) struct OwnHealth {
     reported: HealthReport,
     is_report_due: bool,
     /// Until this time the disk counts as full for this group, because a snapshot did not fit.
-    lacks_room_until: Duration,
+    pub(super) lacks_room_until: Duration,
+    /// The report that came with the last heartbeat, or this member's own if it leads.
+    pub(super) from_leader: LeaderReport,
+    /// The report that has arrived ahead of the next heartbeat.
+    pub(super) for_next_heartbeat: LeaderReport,
 }
 
 impl OwnHealth {
@@ -68,7 +72,7 @@ pub(super) struct Contact {
 impl Running {
     pub(super) fn tick_health(&mut self, context: &mut Context) {
         self.tick_backlog(context);
-        self.tick_own_lag(context);
+        self.update_own_lag(context);
         self.tick_contacts(context);
         self.health.is_report_due = true;
         if self.rest.is_resting() && self.health_report(context) != self.health.reported {
@@ -84,18 +88,22 @@ impl Running {
         self.warn(context, reason);
     }
 
-    /// Whether this member is the leader or is in contact with one, and is not restoring its state.
-    fn is_following(&self) -> bool {
-        let hears_leader = self.leader().is_some() && !self.rest.has_lost_leader();
+    /// Whether this member is the leader or has recently learnt the leader's current commit index,
+    /// and is not restoring its state.
+    fn is_following(&self, context: &Context) -> bool {
+        let is_prompt =
+            |leader| context.peers.directory.link(leader).is_none_or(|it| !it.is_delayed);
+        let hears_leader = self.leader().is_some_and(is_prompt) && !self.rest.has_lost_leader();
         let is_led = self.is_leader() || hears_leader && self.health.leader_commit.is_some();
         is_led && !self.work.is_restoring
     }
 
-    fn tick_own_lag(&mut self, context: &Context) {
+    /// Called at each tick, and between two batches, so that a round of `Lag` does not span both.
+    pub(super) fn update_own_lag(&mut self, context: &Context) {
         if self.leader().is_none() {
             self.health.leader_commit = None;
         }
-        if !self.is_following() {
+        if !self.is_following(context) {
             self.health.lag = None;
             return;
         }
@@ -153,6 +161,17 @@ impl Running {
             }
         }
         self.leadership = Some(leadership);
+        self.health.from_leader = self.leader_report(context);
+    }
+
+    fn leader_report(&self, context: &Context) -> LeaderReport {
+        let seen = self.voters().map(|voter| self.observe(voter, context));
+        let running = seen.filter(|it| it.health(context.election_timeout()).is_running());
+        let mut waits: Vec<_> = running.map(|it| it.health_report.wait).collect();
+        waits.sort_unstable();
+        let wait = waits.get(self.voters().count() / 2).copied().unwrap_or_default();
+        let is_commit_stuck = self.commit() < self.last_index() && !self.can_commit(context);
+        LeaderReport { wait, is_commit_stuck }
     }
 
     fn health_report(&self, context: &Context) -> HealthReport {
@@ -164,10 +183,12 @@ impl Running {
             applied: if self.work.is_restoring { Index::ZERO } else { self.applied_index() },
             sync_time: if sync_time < context.tick() { Duration::ZERO } else { sync_time },
             is_disk_full: context.disk.is_space_short
+                || context.disk.space.too_large.contains(&self.tag.group)
                 || context.now() < self.health.lacks_room_until,
             has_backlog: self.backlog.is_too_long,
             has_ended: false,
             live_voters: self.voters().filter(is_live).count() as u32,
+            wait: Duration::from_millis(self.own_wait(context).as_millis() as u64),
         }
     }
 
@@ -196,12 +217,14 @@ impl Running {
         }
     }
 
-    /// Sends the leader's real commit index to a member. The commit index in a heartbeat is capped
-    /// at the member's match index, so it does not show the member how far behind it is.
+    /// Sends the leader's report and its real commit index to a member. The commit index in a
+    /// heartbeat is capped at the member's match index, so it does not show how far behind that is.
     pub(super) fn tell_commit(&self, heartbeat: &Heartbeat, route: Route, context: &mut Context) {
         let index = self.commit();
-        if heartbeat.commit < index && reports_health(route, context) {
-            self.send_frame(context, route, GroupFrame::Committed { index: index.0 });
+        let report = self.health.from_leader;
+        let has_news = heartbeat.commit < index || report != LeaderReport::default();
+        if has_news && reports_health(route, context) {
+            self.send_frame(context, route, GroupFrame::Committed { index: index.0, report });
         }
     }
 
@@ -268,7 +291,7 @@ impl Running {
             is_lost: false,
             is_host_live: true,
             is_running: true,
-            lag: self.health.lag.filter(|_| self.is_following()).unwrap_or_default(),
+            lag: self.health.lag.filter(|_| self.is_following(context)).unwrap_or_default(),
             health_report: self.health_report(context),
         }
     }
@@ -324,6 +347,31 @@ impl Running {
             || route.folder.is_some()
                 && !directory.is_connected(route)
                 && directory.is_connected(Route { folder: None, ..route })
+    }
+
+    /// On the leader: whether a voter accepts new entries. A voter with a full disk or too many
+    /// unapplied entries stores none, but still responds to heartbeats.
+    fn accepts_entries(&self, voter: &Member, context: &Context) -> bool {
+        let seen = self.observe(voter, context);
+        seen.health(context.election_timeout()).can_store() && !seen.health_report.has_backlog
+    }
+
+    /// On the leader: whether a majority accepts new entries. If not, Raft alone would never make
+    /// this member step down.
+    pub(super) fn can_commit(&self, context: &Context) -> bool {
+        self.is_majority(|voter| self.accepts_entries(voter, context))
+    }
+
+    /// On the leader: names the voters that keep it from committing.
+    pub(super) fn why_no_commit(&self, context: &Context) -> String {
+        let unable = self.voters().filter(|voter| !self.accepts_entries(voter, context));
+        let cause = |voter: &Member| match self.health_of(voter, context) {
+            Health::DiskFull => format!("the disk of host {} is full", voter.host.0),
+            Health::Down => format!("host {} is down", voter.host.0),
+            _ => format!("host {} is too far behind, or has stopped", voter.host.0),
+        };
+        let causes: Vec<_> = unable.map(cause).collect();
+        format!("too few voters accept entries: {}", causes.join(", "))
     }
 
     /// On the leader: whether the voters that satisfy `counts` are a majority.

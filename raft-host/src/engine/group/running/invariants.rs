@@ -49,7 +49,7 @@ impl Running {
         let id = self.tag.group;
         let is_lent = self.machine.is_none();
         assert!(!is_lent || context.out.has_jobs(id), "the state machine of group {id} is lost");
-        let is_applying = self.calls.proposals.is_applying;
+        let is_applying = self.calls.proposals.window.is_applying;
         let loans = [is_applying, self.calls.reads.has_batch(), self.work.is_restoring];
         let count = loans.into_iter().filter(|loan| *loan).count();
         assert!(count <= is_lent.into(), "group {id} has lent its state machine twice: {loans:?}");

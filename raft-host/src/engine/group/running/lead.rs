@@ -7,9 +7,9 @@ use std::time::Duration;
 use raftcore::{ConfChange, ConfChangeOutcome, Index, PeerStatus, Status};
 
 use super::Running;
-use super::hand_over::HandOver;
+use super::hand_over::{HandOver, Reason};
 use super::health::Contact;
-use crate::engine::commands::clock::{self, offset_of};
+use crate::engine::commands::clock;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
@@ -19,6 +19,7 @@ use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{FolderId, MemberId, Route};
 use crate::engine::membership::changes::{Facts, Situation, Step};
 use crate::engine::peers::directory::Directory;
+use crate::engine::peers::{offset_of, tolerance};
 use crate::engine::rules::invitations::{Action, Invitations, is_in_place};
 use crate::engine::rules::view::GroupView;
 use crate::engine::state::members::Member;
@@ -139,7 +140,7 @@ impl Running {
     /// Executes the next step of a membership change, if one may be due.
     pub(super) fn lead(&mut self, context: &mut Context) -> Result<(), Failure> {
         if self.is_leader() && self.must_hand_over(context) {
-            self.hand_over(context);
+            self.hand_over(Reason::Requested, context);
         }
         let Some(leadership) = self.leadership.as_mut().filter(|it| it.should_plan) else {
             return Ok(());
@@ -257,7 +258,10 @@ impl Running {
     /// step again on the next tick.
     fn take(&mut self, step: Step, context: &mut Context) {
         let is_appended = match step {
-            Step::HandOver => return self.hand_over(context),
+            Step::HandOver => {
+                self.hand_over(Reason::Requested, context);
+                false
+            }
             Step::Bind(bindings) => self.append_bindings(&bindings, context),
             Step::RaiseVersion(bindings) => {
                 (bindings.is_empty() || self.append_bindings(&bindings, context))
@@ -321,6 +325,6 @@ impl Running {
     pub(super) fn next_time(&mut self, context: &Context) -> u64 {
         let agreed = self.leadership.as_ref().and_then(|leadership| leadership.agreed_offset);
         let agreed = agreed.or_else(|| self.agreed_offset(context));
-        self.clock.next(context.clocks, agreed, clock::tolerance(context.election_timeout()))
+        self.clock.next(context.clocks, agreed, tolerance(context.election_timeout()))
     }
 }

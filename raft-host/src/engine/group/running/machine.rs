@@ -8,6 +8,7 @@ use raftcore_log::GroupStorage;
 
 use super::Running;
 use super::after_crash::Replaying;
+use crate::engine::commands::apply_wait::{ApplyWait, Round};
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::jobs::Work;
@@ -17,8 +18,7 @@ use crate::engine::rules::waits::Until;
 
 #[derive(Default)]
 pub(super) struct MachineWork {
-    /// When the state machine last started to apply a batch of entries.
-    pub(super) apply_began: Duration,
+    pub(super) apply_wait: ApplyWait,
     pub(super) is_restoring: bool,
     /// Whether the state machine's last task ran client reads. Used to alternate between batches of
     /// reads and batches of commands.
@@ -61,9 +61,14 @@ impl Running {
         self.restore_new_snapshot(context)?;
         self.report_members(context);
         self.end_replay_if_caught_up();
+        let applied = self.applied_index();
+        let commands = self.applied.state.commands;
+        if self.work.apply_wait.end(applied, commands, context.out.stopwatch) {
+            let wait = self.own_wait(context);
+            self.calls.proposals.window.on_own_wait(wait, context);
+            self.update_own_lag(context);
+        }
         if !self.work.is_restoring {
-            let applied = self.applied_index();
-            let commands = self.applied.state.commands;
             self.calls.reads.on_applied(applied, commands, &mut context.out);
         }
         if self.machine.is_some()
@@ -72,6 +77,11 @@ impl Running {
             self.start_task(task, context);
         }
         Ok(())
+    }
+
+    /// How long this member's committed entries wait to be applied.
+    pub(super) fn own_wait(&self, context: &Context) -> Duration {
+        self.work.apply_wait.wait(context.out.stopwatch, context.target_wait())
     }
 
     /// Whether committed entries are waiting and the state machine is free to apply them.
@@ -113,9 +123,14 @@ impl Running {
         let batches = batches.filter(|batches| !batches.is_empty())?;
         let notes = self.notes(&batches);
         let after = self.applied_index();
-        self.work.apply_began = context.out.stopwatch;
+        self.work.apply_wait.begin(Round {
+            to: self.commit(),
+            began: context.out.stopwatch,
+            commands: self.applied.state.commands,
+            is_alone: context.backlog_bytes == self.backlog.bytes,
+        });
         self.work.has_read_last = false;
-        self.calls.proposals.is_applying = true;
+        self.calls.proposals.window.is_applying = true;
         let mut application = Box::new(Application::new(batches, after, &mut self.applied.state));
         let skipped = self.skips.commands();
         let done = skipped.partition_point(|command| *command <= self.applied.state.commands);
@@ -147,7 +162,7 @@ impl Running {
             Output::Recalled => {}
             Output::Read => self.calls.reads.on_batch_done(&mut context.out),
             Output::Applied(application) => {
-                self.calls.proposals.is_applying = false;
+                self.calls.proposals.window.is_applying = false;
                 self.on_applied(*application, context)?;
                 let interval = context.settings.options.persist_interval;
                 if let Some(interval) = interval.filter(|_| !self.work.is_volatile) {

@@ -16,7 +16,6 @@
 //! | `lead` | how the leader invites hosts, changes the membership and timestamps commands |
 //! | `log` | the log as the Raft node reads it |
 //! | `hand_over` | when a leader transfers leadership, and to whom |
-//! | `resign` | ending the term when the application's leader-only task has stopped |
 //! | `rejoin` | taking a new Raft node id after being removed and added again while unreachable |
 //! | `snapshots` | saving, restoring and sending the state |
 //! | `damage` | checking the stored snapshot, and replacing an unreadable one |
@@ -47,7 +46,6 @@ mod receive;
 mod rejoin;
 mod repairs;
 mod report;
-mod resign;
 mod snapshots;
 mod start;
 mod tick;
@@ -77,6 +75,7 @@ use crate::engine::state::members::{Member, Members};
 use crate::types::error::number_answer;
 use backlog::Backlog;
 use deadline_timer::DeadlineTimer;
+use hand_over::Backoff;
 use health::OwnHealth;
 use lead::Leadership;
 use log::NodeLog;
@@ -84,7 +83,6 @@ use machine::MachineWork;
 use paging::Paging;
 use ready::Replication;
 use report::Reported;
-use resign::Resignation;
 
 pub(crate) struct Running {
     tag: GroupTag,
@@ -99,7 +97,8 @@ pub(crate) struct Running {
     replication: Replication,
     /// The state that only a leader needs. `None` unless this host leads the group.
     leadership: Option<Box<Leadership>>,
-    resignation: Option<Box<Resignation>>,
+    slowness: Backoff,
+    failures: Backoff,
     /// The state machine. `None` while it is lent to a job, for example to apply entries.
     machine: Option<Machine>,
     work: MachineWork,
@@ -110,7 +109,7 @@ pub(crate) struct Running {
     to_apply: Vec<StorageApply>,
     paging: Paging,
     pub(super) calls: Calls,
-    snapshots: Schedule,
+    pub(crate) snapshots: Schedule,
     timers: Timers,
     deadline_timer: DeadlineTimer,
     rest: Rest,

@@ -73,6 +73,6 @@ impl Running {
         let bytes = bytes_of(page);
         self.paging.bytes -= bytes;
         context.pages.give_back(self.tag.group, bytes);
-        context.disk.space.on_applied(bytes);
+        context.disk.space.growth += bytes;
     }
 }

@@ -31,6 +31,8 @@ impl Running {
     pub(crate) fn propose(&mut self, context: &mut Context) -> Result<(), Failure> {
         let term = self.term();
         self.calls.proposals.forget_forwarded(self.is_leader().then_some(term));
+        self.calls.proposals.term = term;
+        self.calls.proposals.max_bytes = context.disk.space.limits.window_bytes as usize;
         self.calls.proposals.has_version_two = self.applied.state.version >= Version::TWO;
         if !self.calls.proposals.has_version_two && self.is_staying_in_version_one() {
             self.calls.proposals.refuse_version_two(&mut context.out);
@@ -47,7 +49,9 @@ impl Running {
         if context.settings.options.single_thread && !self.timers.is_registered {
             self.register(context);
         }
-        if context.now() < self.timers.propose_after {
+        // Forwarded commands do not wait for the end of a pause. They could then be accepted after
+        // earlier ones were refused.
+        if context.now() < self.timers.propose_after && !self.calls.proposals.has_forwarded() {
             return Ok(());
         }
         if self.is_leader() {
@@ -96,17 +100,19 @@ impl Running {
         let term = self.term();
         let time = self.next_time(context);
         let refusal = self.refusal(context);
-        let may_append =
-            refusal.is_none() && !context.disk.is_space_short && !self.is_overloaded(context);
+        // While nothing can be committed, more commands would only pile up in the log.
+        let may_append = refusal.is_none()
+            && !context.disk.is_space_short
+            && !self.health.from_leader.is_commit_stuck;
         let proposals = &mut self.calls.proposals;
         while let Some(batch) = proposals.next_batch(time) {
-            let has_room = may_append && context.disk.space.admit(batch.entry.len() as u64);
+            let has_room = may_append && context.disk.space.admit(batch.entry.len() as u64, false);
             if has_room && self.node.propose(batch.entry.clone()).is_ok() {
                 proposals.on_appended(batch, term, context.out.stopwatch);
                 continue;
             }
             for forwarded in proposals.on_not_appended(batch) {
-                refuse(&forwarded, self.tag, refusal, context);
+                refuse(&forwarded, self.tag, refusal.as_deref(), context);
             }
             match refusal {
                 Some(reason) => {
@@ -122,18 +128,12 @@ impl Running {
     /// reason if so. Commands are refused only when no majority of voters can store them. If only
     /// the leader's disk is full, the other voters may still form a majority. The result is then
     /// `None`. Such a leader soon hands over leadership, and the commands wait for its successor.
-    fn refusal(&self, context: &Context) -> Option<&'static str> {
+    fn refusal(&self, context: &Context) -> Option<String> {
         let is_full =
             |voter: &Member| self.contact(voter.id).is_some_and(|it| it.health_report.is_disk_full);
-        if !context.disk.is_space_short && !self.voters().any(is_full)
-            || self.is_majority(|voter| self.health_of(voter, context).can_store())
-        {
-            None
-        } else if context.disk.is_space_short {
-            Some("the disk of the leader is full")
-        } else {
-            Some("the disks of too many voters are full")
-        }
+        let is_any_full = context.disk.is_space_short || self.voters().any(is_full);
+        (is_any_full && !self.is_majority(|voter| self.health_of(voter, context).can_store()))
+            .then(|| self.why_no_commit(context))
     }
 
     /// Handles commands that another host has forwarded to the leader of `term`. If this member is
@@ -183,6 +183,12 @@ impl Running {
         let options = &context.settings.options;
         let command = register(self.own, context.disk.id(), address, Some(&options.metadata));
         let deadline = context.now().saturating_add(context.settings.options.timeout);
-        self.calls.proposals.push(Proposal::new(None, Kind::Register, command, deadline));
+        self.calls.proposals.push(Proposal::new(
+            None,
+            Kind::Register,
+            command,
+            context.now(),
+            deadline,
+        ));
     }
 }

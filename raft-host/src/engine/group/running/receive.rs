@@ -73,7 +73,11 @@ impl Running {
             GroupFrame::HealthReport { member, health_report } => {
                 self.on_health_report(sender.endpoint, member, health_report);
             }
-            GroupFrame::Committed { index } => self.health.on_leader_commit(Index(index)),
+            GroupFrame::Committed { index, report } => {
+                self.health.on_leader_commit(Index(index));
+                self.health.for_next_heartbeat = report;
+            }
+            GroupFrame::SlowLeader { count } => self.on_slow_leader(count, context),
             GroupFrame::Removed { member: Some(member) } if member == self.own => {
                 return Err(Failure::Removed);
             }
@@ -181,11 +185,17 @@ impl Running {
         self.rest.on_message(from, &message.body, self.node.soft_state(), context);
         match &message.body {
             Body::Append(append) => self.health.on_leader_commit(append.commit),
-            Body::Heartbeat(heartbeat) => self.health.on_leader_commit(heartbeat.commit),
+            Body::Heartbeat(heartbeat) => {
+                self.health.on_leader_commit(heartbeat.commit);
+                self.health.from_leader = std::mem::take(&mut self.health.for_next_heartbeat);
+            }
             _ => {}
         }
+        // Entries that are not applied yet will lead to a snapshot, which may free space.
+        let is_needed =
+            self.health.from_leader.is_commit_stuck && self.applied_index() >= self.commit();
         if let Body::Append(append) = &mut message.body
-            && !context.disk.space.admit_first_of(&mut append.entries)
+            && !context.disk.space.admit_first_of(&mut append.entries, is_needed)
         {
             // Drop the message. The leader sends the entries again after its next heartbeat.
             return Ok(());

@@ -1,6 +1,6 @@
 //! Publishes a group's status and events to the application.
 
-use raftcore::{Index, Term};
+use raftcore::Term;
 
 use super::Running;
 use crate::engine::context::Context;
@@ -25,15 +25,10 @@ impl Running {
         self.status_in(Vec::new(), context)
     }
 
-    /// Publishes the group's status, reusing the memory of an old status. Returns the lower of two
-    /// indexes: this member's applied index, and the last index that all members have stored.
-    pub(super) fn publish_again(&self, context: &mut Context) -> Index {
+    /// Publishes the group's status, reusing the memory of an old status.
+    pub(super) fn publish_again(&self, context: &mut Context) {
         let members = context.out.take_spare_members();
-        let status = self.status_in(members, context);
-        let lag = status.members.iter().filter_map(|member| member.lag).max().unwrap_or(0);
-        let needless = Index(status.applied.min(status.last.saturating_sub(lag)));
-        context.publish(status);
-        needless
+        context.publish(self.status_in(members, context));
     }
 
     /// Builds the status, reusing the allocation of `members`.

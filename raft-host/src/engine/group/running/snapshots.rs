@@ -14,7 +14,6 @@ use crate::engine::ids::Route;
 use crate::engine::jobs::Work;
 use crate::engine::machine::{Save, Saved, Task};
 use crate::engine::rules::waits::Until;
-use crate::engine::snapshots::budget::Candidate;
 use crate::engine::snapshots::header::{self, Mark, Owner};
 use crate::engine::snapshots::outgoing::{Order, Stream};
 use crate::engine::state::applied::{Applied, configuration_of};
@@ -42,14 +41,14 @@ impl Running {
         Mark::encode(owner, *position, state, self.snapshots.log_bytes(), self.tag.group)
     }
 
-    /// Opens a snapshot, and starts the job that restores the state machine. Returns the snapshot's
-    /// size.
+    /// Starts the job that restores the state machine from a snapshot.
     pub(super) fn restore(
         &mut self,
         snapshot: &Snapshot,
+        opened: Result<SnapshotReader, raftcore_log::Error>,
         context: &mut Context,
-    ) -> Result<u64, Failure> {
-        let mut reader = self.storage.open_snapshot(snapshot)?;
+    ) -> Result<(), Failure> {
+        let mut reader = opened?;
         let bytes = SnapshotReader::bytes(&reader);
         self.snapshots.on_loaded(snapshot.index(), bytes, 0, 0);
         self.applied.state = header::read(&mut reader)?;
@@ -61,7 +60,7 @@ impl Running {
         self.work.is_restoring = true;
         let task = Task::Restore { reader: Box::new(reader), mark: self.mark(context) };
         self.start_task(task, context);
-        Ok(bytes)
+        Ok(())
     }
 
     /// Restores a snapshot that the leader has sent, once the state machine is idle.
@@ -74,11 +73,21 @@ impl Running {
         if !is_due || !context.restores.begin(self.tag.group) {
             return Ok(());
         }
+        let snapshot = self.storage.snapshot()?;
+        let reader = match self.storage.open_snapshot(&snapshot) {
+            // For example, the process has no file descriptor left. The next turn tries again.
+            Err(error) if error.is_retryable() => {
+                context.restores.end(self.tag.group);
+                self.warn(context, format!("a received snapshot is not restored yet: {error}"));
+                return Ok(());
+            }
+            opened => opened?,
+        };
         self.replication.has_new_snapshot = false;
         self.digests.wanted.clear();
-        let snapshot = self.storage.snapshot()?;
         self.calls.proposals.on_snapshot(snapshot.term().0, &mut context.out);
-        let what = format!("received, {} bytes", self.restore(&snapshot, context)?);
+        let what = format!("received, {} bytes", SnapshotReader::bytes(&reader));
+        self.restore(&snapshot, Ok(reader), context)?;
         context.out.event(Event::Snapshot {
             group: self.tag.group.0,
             index: snapshot.index().0,
@@ -99,11 +108,8 @@ impl Running {
 
     /// Whether the log has grown enough since the last snapshot, or a snapshot was requested.
     fn is_save_due(&self, context: &Context) -> bool {
-        let options = &context.settings.options;
-        let is_space_short = context.disk.space.is_short;
-        let is_needed = self.snapshots.is_wanted() || is_space_short;
-        self.snapshots.is_due(options, is_space_short, context.now())
-            && (is_needed || !self.awaits_first_version())
+        self.snapshots.is_due(&context.settings.options, context.now())
+            && (self.snapshots.is_wanted() || !self.awaits_first_version())
             && !self.replication.has_new_snapshot
     }
 
@@ -125,18 +131,6 @@ impl Running {
             context.disk.space.claim(bytes);
         }
         begins
-    }
-
-    pub(crate) fn as_candidate(&self) -> Option<Candidate> {
-        self.snapshots.as_candidate(self.tag.group)
-    }
-
-    pub(crate) const fn request_snapshot(&mut self) {
-        self.snapshots.request();
-    }
-
-    pub(crate) const fn on_room_for_snapshot(&mut self) {
-        self.snapshots.on_room();
     }
 
     /// On the leader: the index after which the log must be retained for a member that is catching
@@ -188,10 +182,17 @@ impl Running {
                 // sync. Calls that wait for the new snapshot complete only after that sync.
                 context.disk.request_sync();
                 context.disk.space.on_freed();
+                self.health.lacks_room_until = Duration::ZERO;
             }
             Err(failure) => {
+                let retry = context.now() + retry_pause(context);
+                self.snapshots.on_failed(retry);
                 context.disk.space.has_snapshot_failed |= failure.is_disk_full();
-                self.snapshots.on_failed(context.now() + retry_pause(context));
+                // If the whole disk counts as full, this member need not wait for the next attempt
+                // to learn that there is space again.
+                if failure.is_disk_full() && !context.disk.is_space_short {
+                    self.health.lacks_room_until = retry + context.election_timeout();
+                }
                 let reason = format!("no snapshot was made: {failure}");
                 let error = Error::not_accepted(&*reason);
                 self.calls.waits.finish(&mut context.out, |wait| {

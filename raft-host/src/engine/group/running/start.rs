@@ -123,7 +123,8 @@ impl Running {
             routes: Routes { founders, ..Routes::default() },
             replication: Default::default(),
             leadership: None,
-            resignation: None,
+            slowness: Default::default(),
+            failures: Default::default(),
             machine: machine.take(),
             applied: Default::default(),
             clock: Default::default(),
@@ -147,7 +148,7 @@ impl Running {
         let loaded = match mark {
             Some(mark) => running.continue_from(mark, &snapshot, context),
             None if snapshot.is_empty() => Ok(()),
-            None => running.restore(&snapshot, context).map(drop),
+            None => running.restore(&snapshot, running.storage.open_snapshot(&snapshot), context),
         };
         loaded.inspect_err(|_| *machine = running.machine.take())?;
         Ok(running)

@@ -38,7 +38,7 @@ impl Running {
     pub(crate) fn tick(&mut self, context: &mut Context) -> Result<(), Failure> {
         self.check_own_member(context)?;
         self.tick_health(context);
-        self.tick_hand_over(context);
+        self.tick_hand_over(context)?;
         self.register(context);
         self.propose_later_entry(context);
         if self.calls.needs_leader() || self.is_leader() && self.is_handing_over(context) {
@@ -50,12 +50,11 @@ impl Running {
             self.call_first_election(context)?;
             self.ask_whether_removed(context);
             self.compare_skips(context);
-            self.tick_resignation(context)?;
             self.tick_leader(context);
         }
         self.tick_calls(context);
-        let needless = self.publish_again(context);
-        self.release_memory(needless);
+        self.publish_again(context);
+        self.release_memory();
         Ok(())
     }
 
@@ -168,10 +167,9 @@ impl Running {
         }
     }
 
-    /// Frees the cached log entries up to index `needless`, and the buffers that an idle group does
-    /// not need.
-    fn release_memory(&mut self, needless: Index) {
-        self.storage.release_memory(needless);
+    /// Frees the cached log entries and the buffers that the group no longer needs.
+    fn release_memory(&mut self) {
+        self.storage.release_memory(self.needless_entries());
         self.calls.proposals.shrink();
         self.calls.reads.shrink();
         self.calls.waits.shrink();

@@ -1,0 +1,412 @@
+//! A separate run in which nobody is unwell. It checks that the host's protections do no harm.
+//!
+//! Commands have random costs, and come steadily and in bursts. The machines are unequal and far
+//! apart, and the groups of a host may share one processor. The load is within three quarters of
+//! the majority's capacity, a burst needs at most half a call's timeout, and no command or `save`
+//! takes more than a third of an election timeout. Then no call may fail, no leader may change, and
+//! a majority must stay ready.
+//!
+//! In some runs `save` takes several election timeouts on all members. Then only the number of
+//! hand-overs is checked.
+
+use std::collections::BTreeMap;
+use std::io::{self, Read, Write};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use raftcore_host::engine::{Ask, CommandKind, Job, Operation, OperationKind, Request};
+use raftcore_host::testing::parts::{
+    Conditions, Harness, MILLIS, Random, SECONDS, World, address_text,
+};
+use raftcore_host::{Answer, ApplyError, At, Event as HostEvent, Metrics, Options, StateMachine};
+
+use crate::failure::{self, check};
+use crate::simulator::{seconds, trace};
+
+/// The host's default timeouts.
+const ELECTION_TIMEOUT: u64 = SECONDS;
+const CALL_TIMEOUT: u64 = 10 * SECONDS;
+/// The slowest machine that leads and makes calls, in percent of the majority's time.
+const MAX_FIT_SLOWNESS: u64 = 110;
+/// The fastest machine. A faster one can outrun the majority before its reports arrive.
+const MIN_SLOWNESS: u64 = 70;
+const LONGEST_CALL: u64 = ELECTION_TIMEOUT / 3 * 100 / MAX_FIT_SLOWNESS;
+const RUN_TIME: u64 = 60 * SECONDS;
+const MAX_HAND_OVERS: u64 = 3;
+/// The time between two bursts, and the least time between two saves of a member.
+const PERIOD: u64 = 12 * SECONDS;
+
+/// The settings of one run. Times are in microseconds, on a machine of the majority.
+#[derive(Debug)]
+struct Workload {
+    groups: u64,
+    /// By host: the time that its machine takes, in percent of the majority's.
+    slowness: Vec<u64>,
+    /// By host: its part of the latency to any other host.
+    distances: Vec<u64>,
+    shares_processor: bool,
+    mean_cost: u64,
+    batch_cost: u64,
+    save_cost: u64,
+    /// The steady load, in percent of the majority's capacity.
+    load: u64,
+    has_bursts: bool,
+}
+
+impl Workload {
+    fn new(random: &mut Random) -> Self {
+        let hosts = random.pick(&[1, 3, 3, 3, 5]);
+        let groups = random.pick(&[1, 1, 4, 16]);
+        let mut slowness: Vec<u64> =
+            (0..hosts).map(|_| random.pick(&[70, 90, 100, 100, 105, 140])).collect();
+        let mut sorted = slowness.clone();
+        sorted.sort_unstable();
+        slowness.iter_mut().for_each(|it| *it = MIN_SLOWNESS.max(*it * 100 / sorted[hosts / 2]));
+        let farthest = random.pick(&[1, 1, 10, 40]) * MILLIS;
+        let has_bursts = random.percent(70);
+        let has_long_saves = hosts > 1 && random.percent(20);
+        Self {
+            groups,
+            slowness,
+            distances: (0..hosts).map(|_| random.between(50, farthest)).collect(),
+            shares_processor: !has_long_saves && random.percent(80),
+            mean_cost: random.pick(&[500, 2000, 10_000, 30_000]),
+            batch_cost: random.pick(&[0, 0, 20 * MILLIS]) / groups,
+            save_cost: match has_long_saves {
+                true => random.between(ELECTION_TIMEOUT, 10 * ELECTION_TIMEOUT),
+                false => random.between(0, LONGEST_CALL) / groups,
+            },
+            // Bursts, saves and the rare long commands bring the load to three quarters.
+            load: random.between(5, if has_bursts { 45 } else { 69 }),
+            has_bursts,
+        }
+    }
+
+    const fn has_long_saves(&self) -> bool {
+        self.save_cost >= ELECTION_TIMEOUT
+    }
+
+    /// The hosts that lead and make calls. A much slower host cannot carry the load, so it is
+    /// unwell, and only follows.
+    fn fit_hosts(&self) -> Vec<usize> {
+        (0..self.slowness.len()).filter(|&host| self.slowness[host] <= MAX_FIT_SLOWNESS).collect()
+    }
+}
+
+/// A state machine that only adds up the time that its calls would take. A command is its cost.
+struct Machine {
+    spent: Arc<AtomicU64>,
+    batch_cost: u64,
+    save_cost: u64,
+}
+
+impl StateMachine for Machine {
+    fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {
+        let cost = u64::from_le_bytes(command.try_into().expect("eight bytes"));
+        // The first command of a job finds nothing spent yet.
+        if self.spent.fetch_add(cost, Ordering::Relaxed) == 0 {
+            self.spent.fetch_add(self.batch_cost, Ordering::Relaxed);
+        }
+        Ok(at.index.to_le_bytes().to_vec())
+    }
+
+    fn save(&self, _out: &mut dyn Write) -> io::Result<()> {
+        self.spent.fetch_add(self.save_cost, Ordering::Relaxed);
+        Ok(())
+    }
+
+    fn restore(&mut self, _snapshot: &mut dyn Read) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[derive(Default)]
+struct Host {
+    /// The cost of the job that has just run.
+    spent: Arc<AtomicU64>,
+    /// When the shared processor is free again, and when each of its jobs ends.
+    busy_until: u64,
+    ends: Vec<u64>,
+    /// By group: whether the member is ready, and its term.
+    statuses: BTreeMap<u64, (bool, u64)>,
+}
+
+pub(crate) enum Event {
+    /// Makes the calls of the steady load.
+    Calls,
+    Burst,
+    LongCommand,
+    Save {
+        host: usize,
+        group: u64,
+    },
+}
+
+pub(crate) struct Harm {
+    pub(crate) world: World<Event>,
+    random: Random,
+    workload: Workload,
+    hosts: Vec<Host>,
+    /// The pending calls by number, each with a description and its start.
+    calls: BTreeMap<u64, (&'static str, u64)>,
+    last_number: u64,
+    /// The work that the steady load has yet to propose. It is negative after a long command.
+    credit: i64,
+    /// By group: the term at the start of the load. Empty until then.
+    first_terms: BTreeMap<u64, u64>,
+    load_ends: u64,
+    trace_level: u64,
+    pub(crate) events: u64,
+}
+
+impl Harm {
+    pub(crate) fn new(seed: u64, trace_level: u64) -> Self {
+        let mut random = Random::new(seed);
+        let workload = Workload::new(&mut random);
+        Self {
+            world: World::new(random.next(), workload.slowness.len()),
+            random,
+            hosts: workload.slowness.iter().map(|_| Host::default()).collect(),
+            workload,
+            calls: BTreeMap::new(),
+            last_number: 0,
+            credit: 0,
+            first_terms: BTreeMap::new(),
+            load_ends: 0,
+            trace_level,
+            events: 0,
+        }
+    }
+
+    pub(crate) fn describe(&self) -> String {
+        format!("{:?}", self.workload)
+    }
+
+    pub(crate) fn run(&mut self) {
+        (0..self.hosts.len()).for_each(|host| self.start(host));
+        self.run_for(6 * ELECTION_TIMEOUT);
+        self.warm_up();
+        self.first_terms = self.hosts[0].statuses.iter().map(|(id, it)| (*id, it.1)).collect();
+        self.load_ends = self.world.now + RUN_TIME;
+        self.world.add(0, Event::Calls);
+        self.world.add(self.random.between(0, PERIOD), Event::LongCommand);
+        if self.workload.has_bursts {
+            self.world.add(self.random.between(0, PERIOD), Event::Burst);
+        }
+        for (host, group) in self.members() {
+            self.world.add(self.random.between(0, PERIOD), Event::Save { host, group });
+        }
+        self.run_for(RUN_TIME);
+        self.first_terms.clear();
+        self.run_for(CALL_TIMEOUT + ELECTION_TIMEOUT);
+        let has_ended = self.calls.is_empty() || self.workload.has_long_saves();
+        check!(has_ended, "harm-calls", "calls still wait: {:?}", self.calls);
+    }
+
+    fn members(&self) -> Vec<(usize, u64)> {
+        let groups = 1..=self.workload.groups;
+        (0..self.hosts.len()).flat_map(|host| groups.clone().map(move |it| (host, it))).collect()
+    }
+
+    fn start(&mut self, host: usize) {
+        let members = (1..=self.hosts.len() as u64).map(|id| (id, address_text(id)));
+        let mut options = Options::new(host as u64 + 1, members);
+        options.log.segment_bytes = 256 << 10;
+        options.log.reserve_bytes = 256 << 10;
+        self.world.hosts[host].disk_latency = self.random.between(50, 500);
+        self.world.hosts[host].drift = self.random.between(0, 2000);
+        self.world.start(host, &options).expect("a host should start on an empty disk");
+        let Workload { batch_cost, save_cost, .. } = self.workload;
+        for group in 1..=self.workload.groups {
+            let spent = Arc::clone(&self.hosts[host].spent);
+            let machine = Machine { spent, batch_cost, save_cost };
+            self.ask(host, group, "an opening", Ask::Open(Box::new(machine)));
+        }
+    }
+
+    /// Places the leaders, and lets each host apply a command of its own in each group. Before
+    /// that, the guide's limit for a start applies.
+    fn warm_up(&mut self) {
+        let fit = self.workload.fit_hosts();
+        for group in 1..=self.workload.groups {
+            let leader = self.random.pick(&fit);
+            self.ask(leader, group, "a transfer", Ask::Transfer(leader as u64 + 1));
+        }
+        self.run_for(3 * ELECTION_TIMEOUT);
+        for (host, group) in self.members() {
+            self.write(host, group, self.workload.mean_cost);
+            self.run_for(2 * self.workload.mean_cost);
+        }
+        self.run_for(3 * ELECTION_TIMEOUT);
+    }
+
+    fn begin(&mut self, name: &'static str) -> u64 {
+        self.last_number += 1;
+        self.calls.insert(self.last_number, (name, self.world.now));
+        self.last_number
+    }
+
+    fn ask(&mut self, host: usize, group: u64, name: &'static str, what: Ask) {
+        let call = self.begin(name);
+        let deadline = self.world.clock(host) + Duration::from_micros(CALL_TIMEOUT);
+        self.world.request(host, Request { group, call, deadline, what });
+    }
+
+    fn write(&mut self, host: usize, group: u64, cost: u64) {
+        let command = cost.to_le_bytes().to_vec();
+        self.ask(host, group, "a write", Ask::Propose(CommandKind::Plain, command));
+    }
+
+    fn caller(&mut self) -> (usize, u64) {
+        let host = self.random.pick(&self.workload.fit_hosts());
+        (host, 1 + self.random.index(self.workload.groups as usize) as u64)
+    }
+
+    fn cost(&mut self) -> u64 {
+        self.random.between(self.workload.mean_cost / 5, self.workload.mean_cost * 9 / 5)
+    }
+
+    /// Makes some calls of the steady load, and returns the time until the next ones.
+    fn make_calls(&mut self) -> u64 {
+        let pause = self.random.between(1, 60 * MILLIS);
+        self.credit += (pause * self.workload.load / 100) as i64;
+        let (host, group) = self.caller();
+        while self.credit > 0 {
+            let cost = self.cost();
+            self.credit -= cost as i64;
+            self.write(host, group, cost);
+        }
+        if self.random.percent(20) {
+            self.ask(host, group, "a read", Ask::Read(Vec::new()));
+        }
+        pause
+    }
+
+    /// Proposes at once what the majority can apply in up to half a timeout, beside the steady
+    /// load. One or a few callers share the burst.
+    fn send_burst(&mut self) {
+        let most = CALL_TIMEOUT / 2 * (90 - self.workload.load) / 100;
+        let mut work = self.random.between(most / 4, most);
+        let callers: Vec<_> = (0..self.random.pick(&[1, 1, 2, 4])).map(|_| self.caller()).collect();
+        trace!(self, "a burst of {} from {callers:?}", seconds(work));
+        while work > 0 {
+            let (host, group) = self.random.pick(&callers);
+            let cost = self.cost().min(work);
+            work -= cost;
+            self.write(host, group, cost);
+        }
+    }
+
+    fn check_group(&self, group: u64, first_term: u64) {
+        let statuses = self.hosts.iter().map(|host| host.statuses[&group]);
+        let changes = statuses.clone().map(|(_, term)| term - first_term).max().unwrap_or(0);
+        if self.workload.has_long_saves() {
+            check!(changes <= MAX_HAND_OVERS, "harm-circling", "group {group}: {changes} leaders");
+            return;
+        }
+        check!(changes == 0, "harm-leader", "group {group} has changed its leader");
+        let ready = statuses.filter(|(is_ready, _)| *is_ready).count();
+        check!(
+            ready > self.hosts.len() / 2,
+            "harm-ready",
+            "group {group} has {ready} ready members"
+        );
+    }
+}
+
+impl Conditions for Harm {
+    fn latency(&mut self, from: usize, to: usize) -> u64 {
+        let distances = &self.workload.distances;
+        distances[from] + distances[to] + self.world.random.between(1, 200)
+    }
+
+    fn job_due(&mut self, _host: usize, _job: &Job, at: u64) -> u64 {
+        at + self.world.random.between(50, 500)
+    }
+
+    /// Jobs that share a processor take turns on it. So a job ends once all earlier work is done,
+    /// or sooner if it is short.
+    fn work_time(&mut self, host: usize) -> u64 {
+        let Host { spent, busy_until, ends, .. } = &mut self.hosts[host];
+        let time = spent.swap(0, Ordering::Relaxed) * self.workload.slowness[host] / 100;
+        if !self.workload.shares_processor {
+            return time;
+        }
+        let now = self.world.now;
+        *busy_until = now.max(*busy_until) + time;
+        ends.retain(|end| *end > now);
+        let time = (*busy_until - now).min(time * (ends.len() as u64 + 1));
+        ends.push(now + time);
+        time
+    }
+}
+
+impl Harness for Harm {
+    type Event = Event;
+
+    fn world(&mut self) -> &mut World<Event> {
+        &mut self.world
+    }
+
+    fn on_due(&mut self, event: Event) {
+        if self.world.now >= self.load_ends {
+            return;
+        }
+        let pause = match event {
+            Event::Calls => self.make_calls(),
+            Event::Burst => {
+                self.send_burst();
+                PERIOD
+            }
+            Event::LongCommand => {
+                let (host, group) = self.caller();
+                let cost = self.random.between(0, LONGEST_CALL);
+                self.write(host, group, cost);
+                self.random.between(PERIOD / 2, PERIOD)
+            }
+            Event::Save { host, group } => {
+                let call = self.begin("a snapshot");
+                let save = Operation::new(group, call, Duration::MAX, OperationKind::Snapshot);
+                self.world.operate(host, save);
+                self.random.between(PERIOD, 2 * PERIOD)
+            }
+        };
+        self.world.add(pause, event);
+    }
+
+    fn before_turn(&mut self, _host: usize) {}
+
+    fn on_answer(&mut self, host: usize, call: u64, answer: Answer) {
+        let Some((name, began)) = self.calls.remove(&call) else { return };
+        check!(
+            answer.is_ok() || self.workload.has_long_saves(),
+            "harm-calls",
+            "{name} of {} has failed on host {}: {answer:?}",
+            seconds(began),
+            host + 1
+        );
+    }
+
+    fn on_event(&mut self, host: usize, event: HostEvent) {
+        if self.trace_level > 1 || matches!(event, HostEvent::Warning { .. }) {
+            trace!(self, "host {}: {event}", host + 1);
+        }
+    }
+
+    fn on_publish(&mut self, host: usize, metrics: &Metrics) {
+        let statuses = metrics.groups.iter().map(|it| (it.group, (it.is_ready, it.term)));
+        self.hosts[host].statuses = statuses.collect();
+        self.first_terms.iter().for_each(|(group, term)| self.check_group(*group, *term));
+    }
+
+    fn after_turn(&mut self, host: usize) {
+        self.world.hosts[host].engine().inspect(|engine| engine.check_invariants());
+    }
+
+    fn after_step(&mut self) {
+        failure::resume();
+        self.events += 1;
+        check!(self.events < 5_000_000, "spinning", "livelock: too many events");
+    }
+}
