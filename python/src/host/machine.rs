@@ -3,9 +3,9 @@
 //! The GIL is taken once for each batch of committed commands.
 
 use std::io::{self, Read, Write};
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
 use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
@@ -13,10 +13,19 @@ use pyo3::types::PyBytes;
 use raftcore_host::{ApplyError, At as Place, Frozen, StateMachine};
 
 use super::context::{call_back, in_new_context};
+use super::guards::lock;
 use super::shared::Shared;
 use super::streams::{_SnapshotInput, _SnapshotOutput};
 use super::{plain, thread, wrong_thread};
 use crate::common::fork::ForkSafe;
+
+/// After a batch that took this long, a state machine waits for its [`Turn`].
+const LONG_BATCH: Duration = Duration::from_millis(1);
+
+/// Lets the busy state machines of one host ask for the GIL one after the other. Python passes the
+/// GIL to any waiting thread every few milliseconds. If all of them waited at once, a group that
+/// has fallen behind would get no more time than the others, and would never catch up.
+pub(super) type Turn = Arc<Mutex<()>>;
 
 /// The index and time of a command. Both are the same on all members.
 #[pyclass(frozen, get_all, module = "raftcore")]
@@ -45,6 +54,9 @@ pub(super) struct Machine {
     shared: Arc<Shared>,
     /// The id of the group, for log messages. `None` in a simulation.
     pub(super) group: Option<u64>,
+    pub(super) turn: Turn,
+    /// Whether the last batch took [`LONG_BATCH`] or longer.
+    is_busy: bool,
     has_timers: bool,
     /// The latest state machine version that the application supports. The field `version` holds
     /// the version that the group currently uses.
@@ -76,6 +88,8 @@ impl Machine {
             apply,
             shared,
             group: None,
+            turn: Turn::default(),
+            is_busy: false,
             has_timers,
             supported,
             version: 1,
@@ -214,12 +228,21 @@ impl StateMachine for Machine {
         commands: &[(&[u8], Place)],
         results: &mut Vec<Result<Vec<u8>, ApplyError>>,
     ) {
-        let apply = |py: Python<'_>| match self.apply_all(py, commands, results)? {
-            true => self.ask_deadline(py).map_err(|error| io::Error::other(self.failed(py, error))),
-            false => Ok(None),
+        let turn = self.is_busy.then(|| lock(&self.turn));
+        let mut took = Duration::ZERO;
+        let apply = |py: Python<'_>| {
+            drop(turn);
+            let began = Instant::now();
+            if !self.apply_all(py, commands, results)? {
+                return Ok(None);
+            }
+            took = began.elapsed();
+            self.ask_deadline(py).map_err(|error| io::Error::other(self.failed(py, error)))
         };
         let version = self.shared.format_version();
-        match plain::with_format_version(version, || thread::attach(apply)?) {
+        let deadline = plain::with_format_version(version, || thread::attach(apply)?);
+        self.is_busy = took >= LONG_BATCH;
+        match deadline {
             Ok(deadline) => self.deadline = deadline,
             // `next_deadline` failed, and any command of the batch may be the cause. Append the
             // error as an extra result, which the host treats as a failure of the whole batch. If

@@ -70,6 +70,7 @@ pub(crate) struct _Host {
     address: String,
     /// Whether `close` was called.
     is_closed: AtomicBool,
+    turn: machine::Turn,
 }
 
 impl _Host {
@@ -108,6 +109,7 @@ impl _Host {
             host: Some(Arc::new(host)),
             address,
             is_closed: false.into(),
+            turn: Arc::default(),
         })
     }
 
@@ -124,7 +126,7 @@ impl _Host {
     /// Returns an `_Opening`, the object that opens the groups in `wanted`.
     #[allow(clippy::needless_pass_by_value, reason = "PyO3 makes the list")]
     fn opening(&self, wanted: Vec<Wanted<'_>>) -> PyResult<_Opening> {
-        _Opening::new(Arc::clone(self.get()?), &wanted)
+        _Opening::new(Arc::clone(self.get()?), &self.turn, &wanted)
     }
 
     fn metrics(&self, py: Python<'_>) -> PyResult<String> {

@@ -11,7 +11,7 @@ use raftcore_host::{Callback, Error, ErrorKind, Host, NewGroup};
 use super::calls::Caller;
 use super::group::Group;
 use super::guards::{check_process, lock};
-use super::machine::Machine;
+use super::machine::{Machine, Turn};
 use super::mailbox::{_Mailbox, Returned};
 use super::shared::Shared;
 use super::{arguments, options};
@@ -42,13 +42,14 @@ pub(crate) struct _Opening {
 }
 
 impl _Opening {
-    pub(super) fn new(host: Arc<Host>, wanted: &[Wanted<'_>]) -> PyResult<Self> {
+    pub(super) fn new(host: Arc<Host>, turn: &Turn, wanted: &[Wanted<'_>]) -> PyResult<Self> {
         let shared: Arc<[Arc<Shared>]> = wanted.iter().map(|_| Arc::default()).collect();
         let mut groups = Vec::with_capacity(wanted.len());
         for ((id, machine, members), shared) in wanted.iter().zip(shared.iter()) {
             let id = arguments::number("id", id)?;
             let mut machine = Box::new(Machine::new(machine, Arc::clone(shared))?);
             machine.group = Some(id);
+            machine.turn = Arc::clone(turn);
             let group = NewGroup::new(id, machine);
             groups.push(match members {
                 Some(members) => group.with_members(options::members(members)?),
