@@ -67,6 +67,10 @@ impl Simulator {
         if hosts.iter().any(is_recent) && (!self.has_faults || self.random.percent(80)) {
             hosts.retain(is_recent);
         }
+        let is_running = |&host: &usize| self.stop_reason(host, group).is_none();
+        if !self.has_faults && hosts.iter().any(is_running) {
+            hosts.retain(is_running);
+        }
         self.random.choose(&hosts)
     }
 
