@@ -178,6 +178,9 @@ fn the_leader_names_the_cause_when_the_state_machines_of_its_followers_hang() {
     let call = engines.propose(1, "a");
     let reason = engines.wait(call).unwrap_err().reason;
     assert!(reason.contains("too few voters accept entries"), "{reason}");
+    // Further commands stay out of the log.
+    let call = engines.propose(1, "b");
+    assert_eq!(engines.wait(call).unwrap_err().kind, ErrorKind::NotAccepted);
 }
 
 #[test]
@@ -259,17 +262,18 @@ fn busy_group_accepts_commands_after_the_leaders_disk_full_reply_was_lost() {
 
 #[test]
 fn a_leader_repeats_its_refusal_of_a_command_after_the_connection_breaks() {
-    let mut engines = Engines::founded_with(3, 1, |options| options.snapshot_bytes = 1000);
-    (1..=3).for_each(|host| engines.hang(host, true));
-    engines.propose(1, &format!("forget:{}", "x".repeat(2000)));
-    engines.run(4 * TICK);
+    let mut engines = Engines::founded(3);
+    fill_disks(&mut engines, &[1, 3]);
+    engines.run(3 * TICK);
     engines.hold(1, 2, true);
     let call = engines.propose(2, "a");
     engines.run(2 * TICK);
-    engines.cut([1, 2]);
-    (1..=3).for_each(|host| engines.hang(host, false));
+    engines.part([1, 2]);
+    [1, 3].into_iter().for_each(|host| engines.fill_disk(host, false));
+    engines.run(2 * ELECTION_TIMEOUT);
+    engines.parted.clear();
     engines.wait(call).unwrap();
-    assert_eq!(engines.commands(2), "a");
+    assert_eq!(engines.commands(2).matches('a').count(), 1);
 }
 
 /// Keeps eight calls pending on `host` for this time. Returns how many have succeeded.
