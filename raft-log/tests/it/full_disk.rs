@@ -108,6 +108,11 @@ fn the_log_can_leave_room_for_a_snapshot_as_large_as_itself() {
     let storage = folder.create_group(1, Default::default()).unwrap();
     while !folder.is_space_short() {
         append(&storage, 2000);
+        // A snapshot covers only committed entries, so room is kept only for those.
+        let commit = storage.last_index().unwrap();
+        let mut ready = Ready::default();
+        ready.hard_state = Some(HardState { term: Term(1), commit, ..HardState::default() });
+        storage.persist(&ready).unwrap();
     }
     let last = storage.last_index().unwrap();
     storage.create_snapshot(last, None, vec![1; 2000 * last.0 as usize]).unwrap();
