@@ -181,6 +181,9 @@ fn the_leader_names_the_cause_when_the_state_machines_of_its_followers_hang() {
     // Further commands stay out of the log.
     let call = engines.propose(1, "b");
     assert_eq!(engines.wait(call).unwrap_err().kind, ErrorKind::NotAccepted);
+    // So do those of a follower, although its own window is empty.
+    let call = engines.propose(2, "c");
+    assert_eq!(engines.wait(call).unwrap_err().kind, ErrorKind::NotAccepted);
 }
 
 #[test]
