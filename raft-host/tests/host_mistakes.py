@@ -335,7 +335,7 @@ MISTAKES = [
     ("a command that is already in flight gets `NotAccepted` at its timeout", "explore forwarding",
      "commands/proposals/mod.rs", "take(), Err(explain(ErrorKind::OutcomeUnknown))",
      "take(), Err(explain(ErrorKind::NotAccepted))"),
-    ("a command overtakes those that were lost in an earlier term", "transfer",
+    ("a command overtakes those that were lost in an earlier term", "overload::a_new_command_waits",
      "commands/proposals/mod.rs", "it.term == self.term && ", ""),
     ("a queued command is sent just before its timeout", "overload::excess_commands",
      "commands/proposals/mod.rs", "now.saturating_sub(it.began) / 3",

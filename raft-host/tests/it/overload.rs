@@ -360,3 +360,21 @@ fn the_commands_of_a_host_keep_their_order_when_the_leader_is_cut_off() {
     let in_order: Vec<_> = (0..50).map(|number| number.to_string()).collect();
     assert_eq!(engines.commands(3), in_order.join(" "));
 }
+
+#[test]
+fn a_new_command_waits_for_one_that_the_old_leader_has_lost() {
+    let mut engines = Engines::founded(3);
+    // Host 2 learns of the new leader, but cannot yet see that its command is lost.
+    engines.hang(2, true);
+    engines.write(1, "a");
+    engines.hold(2, 1, true);
+    let lost = engines.propose(2, "b");
+    engines.run(TICK);
+    [2, 3].into_iter().for_each(|host| engines.part([1, host]));
+    engines.run_until(|engines| engines.status(2).leader.is_some_and(|leader| leader != 1));
+    let new = engines.propose(2, "c");
+    engines.run(TICK);
+    engines.hang(2, false);
+    [lost, new].into_iter().for_each(|call| drop(engines.wait(call).unwrap()));
+    assert_eq!(engines.commands(2), "a b c");
+}
