@@ -14,6 +14,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from statistics import mean
 
 from support import PATIENCE_SECONDS, Client, ServiceTest, free_port, wait_until, writing
 
@@ -94,9 +95,15 @@ class Growth(ServiceTest):
             self.expect_ratio(f"{what} among others", small, large, 2.5)
 
     def test_write_cost_grows_at_most_linearly_with_the_value_size(self):
+        """The sizes take turns, so that both meet the same snapshots, the same amount of stored
+        data, and the same load on the machine."""
         one = self.start(1, "--snapshot-entries", "20", "--catch-up-entries", "5")
-        small = self.cost(one, [("PUT", f"/{i}", b"x" * 100_000) for i in range(200)], 4)
-        large = self.cost(one, [("PUT", f"/{i}", b"x" * 1_000_000) for i in range(60)], 4)
+
+        def cost(count, size):
+            return self.cost(one, [("PUT", f"/{size}-{i}", b"x" * size) for i in range(count)], 4)
+
+        turns = [(cost(40, 100_000), cost(8, 1_000_000)) for _ in range(7)]
+        small, large = map(mean, zip(*turns, strict=True))
         self.expect_ratio("a write of a value", small, large, 15)
 
     def test_adding_a_member_costs_at_most_linearly_more_in_a_larger_cluster(self):
