@@ -113,7 +113,7 @@ raftcore_status raftcore_input_read(raftcore_input *input,
  * the process. A function that fails passes its error message to raftcore_state_machine_fail.
  * --------------------------------------------------------------------------------------------- */
 
-/// A command with its index and timestamp, which are the same on all members.
+/// A command with its index, timestamp and term, which are the same on all members.
 typedef struct raftcore_command {
     /// The command's index, counted from one.
     uint64_t index;
@@ -122,6 +122,10 @@ typedef struct raftcore_command {
     uint64_t time_us;
     /// The command's bytes.
     raftcore_slice data;
+    /// The Raft term of the command's log entry. A restore or a recovery from a lost quorum reuses
+    /// indexes, but the pair of term and index always rises: use it as a fencing token. Since
+    /// 0.1.4.
+    uint64_t term;
 } raftcore_command;
 
 /// A batch of one or more commands that were committed together.

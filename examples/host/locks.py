@@ -30,7 +30,7 @@ class Hold:
 class Lease:
     owner: str
     # A fencing token. It grows with each new holder, so that a resource can refuse earlier holders.
-    token: int
+    token: tuple[int, int]
     expires: float
 
 
@@ -44,7 +44,7 @@ class Locks(raftcore.StateMachine, codec=MsgspecCodec(Hold, Lease)):
             raise raftcore.Rejected(f"{held.owner} holds the lock")
         if command.seconds is None:
             return self.leases.pop(command.name, None)
-        token = held.token if held else at.index
+        token = held.token if held else (at.term, at.index)
         self.leases[command.name] = Lease(command.owner, token, at.time + command.seconds)
         return self.leases[command.name]
 

@@ -18,12 +18,15 @@
 
 namespace raftcore {
 
-/// The index and timestamp of a command, which are the same on all members.
+/// The index, timestamp and term of a command, which are the same on all members.
 struct position {
     /// The command's index, counted from one.
     uint64_t index;
     /// The time since 1970 at which the leader accepted the command. It never decreases.
     std::chrono::microseconds time;
+    /// The Raft term of the command's log entry. A restore or a recovery from a lost quorum reuses
+    /// indexes, but the pair of term and index always rises: use it as a fencing token.
+    uint64_t term = 0;
 };
 
 /// One of the commands passed to `apply_many`. Its data is valid only during that call.
@@ -267,7 +270,9 @@ private:
     }
     static position position_of(const raftcore_command &command) noexcept
     {
-        return {command.index, std::chrono::microseconds(command.time_us)};
+        // The struct of a shared library before 0.1.4 ends before the term.
+        const uint64_t term = raftcore_version_number() >= 1004 ? command.term : 0;
+        return {command.index, std::chrono::microseconds(command.time_us), term};
     }
     static void fail(const char *why) noexcept { raftcore_state_machine_fail(why, nullptr); }
     /// Runs application code. If that throws, it fails the C callback with the exception's message.

@@ -154,7 +154,7 @@ fn core_layouts() -> Vec<Layout> {
 
 fn host_layouts() -> Vec<Layout> {
     layouts! {
-        raftcore_command { index, time_us, data }
+        raftcore_command { index, time_us, data, term }
         raftcore_commands { items, count, stride }
         raftcore_applied { status, reserved, data }
         raftcore_state_machine {

@@ -21,19 +21,21 @@ type acquire struct {
 	For    time.Duration
 }
 
-// lease is a state machine for a lease that has one holder at a time. The result of a command is a
-// fencing token.
+// token is a fencing token. Compare Term first.
+type token struct{ Term, Index uint64 }
+
+// lease is a state machine for a lease that has one holder at a time.
 type lease struct {
 	Holder string
 	Until  time.Time
 }
 
-func (l *lease) Apply(command acquire, at host.At) (uint64, error) {
+func (l *lease) Apply(command acquire, at host.At) (token, error) {
 	if l.Holder != command.Holder && at.Time.Before(l.Until) {
-		return 0, host.Rejection("held by " + l.Holder)
+		return token{}, host.Rejection("held by " + l.Holder)
 	}
 	*l = lease{command.Holder, at.Time.UTC().Add(command.For)}
-	return at.Index, nil
+	return token{at.Term, at.Index}, nil
 }
 
 func (l *lease) Save(w io.Writer) error    { return json.NewEncoder(w).Encode(l) }
@@ -68,18 +70,18 @@ func useLease(ctx context.Context, folder string) error {
 	if err != nil {
 		return err
 	}
-	token, err := group.Propose(ctx, acquire{"ada", 20 * time.Millisecond})
+	granted, err := group.Propose(ctx, acquire{"ada", 20 * time.Millisecond})
 	if err != nil {
 		return err
 	}
-	if _, err := group.WaitForNewer(ctx, token); err != nil { // Wait for the lease to expire.
+	if _, err := group.WaitForNewer(ctx, granted.Index); err != nil { // Wait for the expiry.
 		return err
 	}
 	holder, err := host.ReadTyped(ctx, group, func(l *lease) (string, error) {
 		return l.Holder, nil
 	})
 	// ANCHOR_END: calls
-	fmt.Printf("token %d, then the holder is %q\n", token, holder)
+	fmt.Printf("token %v, then the holder is %q\n", granted, holder)
 	return err
 }
 
@@ -94,7 +96,7 @@ func ExampleOpenTyped() {
 	if err := useLease(ctx, folder); err != nil {
 		fmt.Println(err)
 	}
-	// Output: token 1, then the holder is ""
+	// Output: token {2 1}, then the holder is ""
 }
 
 func ExampleGroup_Lead() {

@@ -45,6 +45,9 @@ type At struct {
 	// Time is when the leader accepted the command. It never decreases. Its location is this host's
 	// time zone, so call UTC before storing or formatting it.
 	Time time.Time
+	// Term is the Raft term of the command's log entry. A restore or a recovery from a lost quorum
+	// reuses indexes, but the pair of Term and Index always rises: use it as a fencing token.
+	Term uint64
 }
 
 // Querier is a [StateMachine] that answers [Group.Read].
@@ -249,7 +252,8 @@ func firstUnset(results []Result, marks []byte) int {
 }
 
 func atOf(command capi.Command) At {
-	return At{Index: command.Index, Time: time.UnixMicro(int64(command.TimeMicros))}
+	accepted := time.UnixMicro(int64(command.TimeMicros))
+	return At{Index: command.Index, Time: accepted, Term: command.Term}
 }
 
 func toApplied(answer []byte, err error) capi.Applied {

@@ -104,7 +104,7 @@ class ReplicatedObject(StateMachine):
 
     @property
     def at(self) -> At:
-        """The index and time of the call being applied, the same on all members."""
+        """The index, time and term of the call being applied, the same on all members."""
         return self._at
 
     @property

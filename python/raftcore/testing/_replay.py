@@ -27,9 +27,9 @@ from .._host.native import At, _decode
 from .._host.state_machine import StateMachine
 from ._states import describe, describe_state
 
-History = list[tuple[int, float, bytes | None, int]]
-"""The commands applied in a simulation, each as (`at.index`, time, encoded command, state machine
-version). The encoded command is None for a call of `on_deadline`."""
+History = list[tuple[int, float, int, bytes | None, int]]
+"""The commands applied in a simulation, each as (`at.index`, time, term, encoded command, state
+machine version). The encoded command is None for a call of `on_deadline`."""
 
 _IN_REPLAY = "RAFTCORE_IN_REPLAY"
 _CLOCK_SHIFT_SECONDS = 1_000_000_007
@@ -127,10 +127,10 @@ def main() -> None:
         digest: Callable[[Any], object] | None = digest_name and _load(digest_name)
         in_force = 1
         # As on a real host, each state machine call begins with an empty `contextvars` context.
-        for index, when, data, version in history:
+        for index, when, term, data, version in history:
             if version > in_force:
                 Context().run(machine._raftcore_on_version, in_force := version)
-            command, result = Context().run(_apply, machine, data, At(index, when))
+            command, result = Context().run(_apply, machine, data, At(index, when, term))
             is_compared = digest or is_saved_compared
             state = Context().run(describe_state, machine, digest) if is_compared else ""
             rows.append((index, command, result, state))

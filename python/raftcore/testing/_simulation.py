@@ -59,8 +59,8 @@ class _Observer:
         self._digest = simulation._digest
         self._history = simulation._history
 
-    def prepare(self, command: bytes | None, index: int, time: float, version: int) -> None:
-        self._history.setdefault(index, (index, time, command, version))
+    def prepare(self, command: bytes | None, at: tuple[int, float, int], version: int) -> None:
+        self._history.setdefault(at[0], (*at, command, version))
         if self._member > 1:
             reorder_sets(self.machine, self._member)
 
@@ -109,7 +109,7 @@ class Simulation(Generic[_Machine]):
         self._pass_member = pass_member
         self._replay = replay and not pass_member
         self._machines: dict[int, _Machine] = {}
-        self._history: dict[int, tuple[int, float, bytes | None, int]] = {}
+        self._history: dict[int, tuple[int, float, int, bytes | None, int]] = {}
         self._start_error: BaseException | None = None
         self._needs_check = True
         try:

@@ -27,24 +27,28 @@ const LONG_BATCH: Duration = Duration::from_millis(1);
 /// has fallen behind would get no more time than the others, and would never catch up.
 pub(super) type Turn = Arc<Mutex<()>>;
 
-/// The index and time of a command. Both are the same on all members.
+/// The index, time and term of a command. They are the same on all members.
 #[pyclass(frozen, get_all, module = "raftcore")]
 pub(crate) struct At {
     /// The sequence number of the command, counted from one.
     index: u64,
     /// When the leader accepted the command, in seconds since 1970. It never decreases.
     time: f64,
+    /// The Raft term of the command's log entry. A restore or a recovery from a lost quorum reuses
+    /// indexes, but `(term, index)` always rises: use that pair as a fencing token.
+    term: u64,
 }
 
 #[pymethods]
 impl At {
     #[new]
-    const fn new(index: u64, time: f64) -> Self {
-        Self { index, time }
+    #[pyo3(signature = (index, time, term = 0))]
+    const fn new(index: u64, time: f64, term: u64) -> Self {
+        Self { index, time, term }
     }
 
     fn __repr__(&self) -> String {
-        format!("At(index={}, time={:?})", self.index, self.time)
+        format!("At(index={}, time={:?}, term={})", self.index, self.time, self.term)
     }
 }
 
@@ -70,7 +74,7 @@ pub(super) struct Machine {
 
 impl From<Place> for At {
     fn from(at: Place) -> Self {
-        Self { index: at.index, time: at.time.as_secs_f64() }
+        Self { index: at.index, time: at.time.as_secs_f64(), term: at.term }
     }
 }
 

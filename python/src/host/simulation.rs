@@ -72,7 +72,8 @@ impl Subject for Tested {
     fn prepare(&mut self, command: Option<&[u8]>, at: At) {
         let _ = call_back(|py| {
             let command = command.map(|command| PyBytes::new(py, command));
-            let arguments = (command, at.index, at.time.as_secs_f64(), self.machine.version);
+            let arguments =
+                (command, (at.index, at.time.as_secs_f64(), at.term), self.machine.version);
             if let Err(error) = self.observer.call_method1(py, "prepare", arguments) {
                 error.write_unraisable(py, None);
             }

@@ -29,7 +29,7 @@ use crate::host::streams::{raftcore_input, raftcore_output, with_input, with_out
 use crate::host::threads::call_back;
 use crate::storage::callbacks::raftcore_finalizer_fn;
 
-/// A command with its index and timestamp, which are the same on all members.
+/// A command with its index, timestamp and term, which are the same on all members.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_command {
@@ -40,6 +40,10 @@ pub struct raftcore_command {
     pub time_us: u64,
     /// The command's bytes.
     pub data: raftcore_slice,
+    /// The Raft term of the command's log entry. A restore or a recovery from a lost quorum reuses
+    /// indexes, but the pair of term and index always rises: use it as a fencing token. Since
+    /// 0.1.4.
+    pub term: u64,
 }
 
 /// A batch of one or more commands that were committed together.
@@ -367,7 +371,7 @@ pub(super) unsafe fn write_with(
 
 fn to_command(data: &[u8], at: At) -> raftcore_command {
     let time_us = at.time.as_micros().try_into().unwrap_or(u64::MAX);
-    raftcore_command { index: at.index, time_us, data: raftcore_slice::of(data) }
+    raftcore_command { index: at.index, time_us, data: raftcore_slice::of(data), term: at.term }
 }
 
 impl StateMachine for Machine {

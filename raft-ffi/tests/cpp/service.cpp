@@ -16,6 +16,11 @@ struct take {
     int64_t for_ms = 0;
 };
 
+// A fencing token. Compare the term first.
+struct token {
+    uint64_t term = 0, index = 0;
+};
+
 struct text_codec {
     template <class... T> static bool parse(std::string_view text, T &...values)
     {
@@ -25,22 +30,25 @@ struct text_codec {
     }
     static std::string encode(const take &it) { return it.owner + " " + std::to_string(it.for_ms); }
     static bool decode(std::string_view text, take &it) { return parse(text, it.owner, it.for_ms); }
-    static std::string encode(uint64_t token) { return std::to_string(token); }
-    static bool decode(std::string_view text, uint64_t &token) { return parse(text, token); }
+    static std::string encode(const token &it)
+    {
+        return std::to_string(it.term) + " " + std::to_string(it.index);
+    }
+    static bool decode(std::string_view text, token &it) { return parse(text, it.term, it.index); }
 };
 // ANCHOR_END: codec
 
 // ANCHOR: machine
-struct lease : raftcore::typed_state_machine<take, uint64_t, text_codec> {
+struct lease : raftcore::typed_state_machine<take, token, text_codec> {
     std::string owner; // empty if nobody holds the lease
     std::chrono::microseconds expires{};
 
-    raftcore::result<uint64_t> execute(const take &command, raftcore::position at) override
+    raftcore::result<token> execute(const take &command, raftcore::position at) override
     {
         if (!owner.empty()) return rejected("held by " + owner);
         owner = command.owner;
         expires = at.time + std::chrono::milliseconds(command.for_ms);
-        return at.index;
+        return token{at.term, at.index};
     }
     std::optional<std::chrono::microseconds> next_deadline() const noexcept override
     {
@@ -86,11 +94,11 @@ static void commands_and_reads_have_their_own_types(host &all)
 {
     // ANCHOR: use
     auto group = raftcore::typed_group<lease>::open(all, 1, std::make_shared<lease>()).value();
-    uint64_t token = group.propose_once("request-17", {"ada", 3'600'000}).value();
+    token granted = group.propose_once("request-17", {"ada", 3'600'000}).value();
     std::string owner = group.read([](const lease &state) { return state.owner; }).value();
     // ANCHOR_END: use
-    CHECK(token == 1 && owner == "ada");
-    CHECK(group.propose_once_async("request-17", {"ada", 3'600'000}).get().value() == 1);
+    CHECK(granted.term == group.state().value()->term && granted.index == 1 && owner == "ada");
+    CHECK(group.propose_once_async("request-17", {"ada", 3'600'000}).get().value().index == 1);
     const auto refused = group.propose_async({"bob", 1}).get();
     CHECK(!refused && refused.error().status() == RAFTCORE_ERR_REJECTED);
     CHECK(std::strstr(refused.error().message(), "held by ada") != nullptr);
@@ -98,7 +106,7 @@ static void commands_and_reads_have_their_own_types(host &all)
     // A read lambda may have move-only captures and a move-only result. If the lambda returns a
     // reference, the value is copied. It may also return void.
     auto moved = [it = std::make_unique<int>(7)](const lease &) mutable { return std::move(it); };
-    CHECK(*group.local(token).value().read_async(std::move(moved)).get().value() == 7);
+    CHECK(*group.local(granted.index).value().read_async(std::move(moved)).get().value() == 7);
     auto name = group.read([](const lease &state) -> const std::string & { return state.owner; });
     static_assert(std::is_same_v<decltype(name), raftcore::result<std::string>>);
     OK(group.read([](const lease &) {}));
@@ -112,7 +120,7 @@ static void commands_and_reads_have_their_own_types(host &all)
 static void a_lease_expires_without_a_call(host &all)
 {
     lease_group group = open_lease(all, 2);
-    CHECK(group.wait_for_newer(group.propose({"ada", 1}).value()).value() == 2);
+    CHECK(group.wait_for_newer(group.propose({"ada", 1}).value().index).value() == 2);
     CHECK(group.read([](const lease &state) { return state.owner.empty(); }).value());
 }
 
@@ -251,7 +259,7 @@ static void groups_open_all_or_none_and_release_their_state_machines(host &all)
     auto groups = raftcore::typed_group<lease>::open_many(all, {{6, first}, {7, second}}).value();
     // ANCHOR_END: many
     lease_group &typed = groups[0];
-    CHECK(typed.propose({"ada", 3'600'000}).value() == 1);
+    CHECK(typed.propose({"ada", 3'600'000}).value().index == 1);
     OK(typed.close());
     CHECK(first.use_count() == 1 && second.use_count() == 2);
 
@@ -268,7 +276,7 @@ struct newer_lease : lease {
     uint32_t version = 1;
     uint32_t machine_version() const override { return 2; }
     void on_version(uint32_t in_force) override { version = in_force; }
-    raftcore::result<uint64_t> execute(const take &command, raftcore::position at) override
+    raftcore::result<token> execute(const take &command, raftcore::position at) override
     {
         if (command.owner == "bad") return raftcore::error(RAFTCORE_ERR_STORAGE, "on purpose");
         return lease::execute(command, at);

@@ -167,8 +167,12 @@ pub type Frozen = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct At {
-    /// The number of the command, counted from one.
+    /// The number of the command, counted from one. A restore or a recovery from a lost quorum
+    /// reuses the numbers of the commands that it has lost.
     pub index: u64,
+    /// The Raft term of the command's log entry. The pair `(term, index)` rises with each command,
+    /// also across a restore or a recovery, so it is a fencing token.
+    pub term: u64,
     /// The Unix time at which the leader accepted the command. It never decreases.
     pub time: Duration,
 }

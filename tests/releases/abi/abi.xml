@@ -281,7 +281,7 @@
         <var-decl name='owner' type-id='type-id-21' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_command' size-in-bits='256' is-struct='yes' visibility='default' id='type-id-22'>
+    <class-decl name='raftcore_command' size-in-bits='320' is-struct='yes' visibility='default' id='type-id-22'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='index' type-id='type-id-9' visibility='default'/>
       </data-member>
@@ -290,6 +290,9 @@
       </data-member>
       <data-member access='public' layout-offset-in-bits='128'>
         <var-decl name='data' type-id='type-id-15' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='256'>
+        <var-decl name='term' type-id='type-id-9' visibility='default'/>
       </data-member>
     </class-decl>
     <class-decl name='raftcore_commands' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-23'>

@@ -37,6 +37,8 @@ pub(crate) struct Application {
     machine_version: u32,
     commands: u64,
     time: u64,
+    /// The term of the entry that is being applied.
+    term: u64,
     sessions: Sessions,
     requests: Requests,
     /// One result per command, up to the first failure. A membership request has an empty result.
@@ -62,6 +64,7 @@ impl Application {
             machine_version: state.machine_version,
             commands: state.commands,
             time: state.time,
+            term: 0,
             sessions: std::mem::take(&mut state.sessions),
             requests: std::mem::take(&mut state.requests),
             results: Vec::new(),
@@ -130,6 +133,7 @@ impl Application {
         // The group's replicated time must not decrease, even if a new leader's clock is behind the
         // old leader's.
         self.time = self.time.max(time);
+        self.term = entry.term.0;
         self.requests.expire(self.time);
         while !parts.is_empty() {
             let part = Part::take(&mut parts).ok_or(Failure::UnknownFormat)?;
@@ -168,7 +172,7 @@ impl Application {
 
     const fn next_at(&mut self) -> At {
         self.commands += 1;
-        At { index: self.commands, time: Duration::from_micros(self.time) }
+        At { index: self.commands, term: self.term, time: Duration::from_micros(self.time) }
     }
 
     fn is_next_skipped(&self) -> bool {

@@ -64,6 +64,7 @@ static raftcore_status apply(void *it, const raftcore_command *command, raftcore
     if (!says(command->data, "reject") && command->data.len < sizeof value->text) {
         set_text(value, command->data.data, command->data.len);
         if (says(command->data, "timer")) set_numbered(value, "due", command->time_us / 1000 + 50);
+        if (says(command->data, "term")) set_numbered(value, "term", command->term);
         if (says(command->data, "version")) set_numbered(value, "version", value->version);
         snprintf(text, sizeof text, "%lld", (long long)command->index);
         status = RAFTCORE_OK;

@@ -27,6 +27,7 @@ struct value_register : raftcore::state_machine {
             if (data == "fail") throw std::runtime_error("on purpose");
             if (data != "reject") value = data;
             if (data == "timer") value = "due:" + std::to_string(at.time.count() / 1000 + 50);
+            if (data == "term") value = "term:" + std::to_string(at.term);
             if (data == "version") value = "version:" + std::to_string(version);
             results.push_back(data == "reject" ? applied::rejected("refused")
                                                : applied(std::to_string(at.index)));

@@ -32,6 +32,8 @@ class Register(raftcore.StateMachine):
             raise raftcore.Rejected("refused")
         if command == "fail":
             raise OSError("on purpose")
+        if command == "term":
+            command = f"term:{at.term}"
         if command == "version":
             command = f"version:{self.version}"
         self.value = f"due:{int(at.time * 1000) + 50}" if command == "timer" else command

@@ -39,6 +39,7 @@ impl StateMachine for Register {
             b"reject" => return Err(ApplyError::rejected("refused")),
             b"fail" => return Err(ApplyError::Failed("on purpose".to_owned())),
             b"timer" => self.set(format!("due:{}", at.time.as_millis() + 50)),
+            b"term" => self.set(format!("term:{}", at.term)),
             b"version" => self.set(format!("version:{}", self.version.unwrap_or(1))),
             _ => self.set(String::from_utf8_lossy(command).into_owned()),
         }

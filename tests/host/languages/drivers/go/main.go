@@ -48,6 +48,9 @@ func (r *register) ApplyMany(commands []host.Command, results []host.Result) err
 		case "fail":
 			results[i].Err = errors.New("on purpose")
 			return nil
+		case "term":
+			r.value = fmt.Append(nil, "term:", command.At.Term)
+			results[i].Answer = fmt.Append(nil, command.At.Index)
 		case "version":
 			r.value = fmt.Append(nil, "version:", r.version)
 			results[i].Answer = fmt.Append(nil, command.At.Index)
