@@ -11,6 +11,9 @@ use raftcore::{Index, StorageError};
 
 use crate::platform;
 
+/// The cure for log files that the log had deleted, and that a copy of the folder still has.
+pub(crate) const LEFTOVERS: &str = "nothing is lost: move these leftover files out of the folder";
+
 /// The kind of an error, which tells the caller how to react. The numeric values are stable.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
@@ -104,6 +107,14 @@ impl Error {
     pub fn is_retryable(&self) -> bool {
         self.kind == ErrorKind::Full
             || self.kind == ErrorKind::Io && self.os_error().is_some_and(platform::is_exhaustion)
+    }
+
+    /// Whether the folder has lost data, and does not just have leftover files.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_beyond_repair(&self) -> bool {
+        matches!(self.kind, ErrorKind::Damaged | ErrorKind::MissingFile)
+            && !self.to_string().contains(LEFTOVERS)
     }
 
     /// The operating system's error, if that is the cause.

@@ -55,6 +55,10 @@ pub struct Options {
     /// Whether the folder may be opened although a snapshot file is missing or truncated.
     #[doc(hidden)]
     pub allows_lost_snapshots: bool,
+    /// Opens a damaged log to read its snapshots, on a disk that discards writes. Entries and later
+    /// records may be missing.
+    #[doc(hidden)]
+    pub salvages: bool,
 }
 
 impl Default for Options {
@@ -67,6 +71,7 @@ impl Default for Options {
             log: None,
             keeps_snapshot_room: false,
             allows_lost_snapshots: false,
+            salvages: false,
         }
     }
 }

@@ -67,6 +67,11 @@ impl Identity {
         created.map_err(|error| Error::io(IDENTITY, error))
     }
 
+    /// A stand-in for a salvage, which must not depend on the identity file, and writes nothing.
+    pub(crate) const fn unread(file: Arc<dyn DiskFile>) -> Self {
+        Self { random: 0, last: None, file, bytes: 0 }
+    }
+
     /// Reads the identity file. Rejects folders of other programs and of newer formats.
     pub(crate) fn read(disk: &dyn Disk) -> Result<Self, Error> {
         let failed = |error| Error::io(IDENTITY, error);

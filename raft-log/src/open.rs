@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use crate::batch::MAX_BATCH_BYTES;
 use crate::buffer::AlignedBytes;
 use crate::disk::{Disk, DiskFile};
-use crate::error::{Error, ErrorKind};
+use crate::error::{Error, ErrorKind, LEFTOVERS};
 use crate::folder::{Metrics, Options, Segment, Shared, State, lock};
 use crate::group::Groups;
 use crate::identity::{IDENTITY, Identity, LastFile, NEW_IDENTITY, cut_short};
@@ -33,12 +33,17 @@ pub(crate) fn open(disk: Arc<dyn Disk>, mut options: Options) -> Result<Shared, 
     options.segment_bytes = options.segment_bytes.max(1).next_multiple_of(BLOCK as u64);
     let failed = |error| Error::io("", error);
     let mut names = disk.list().map_err(failed)?;
-    if !names.iter().any(|name| name == IDENTITY) {
+    if !options.salvages && !names.iter().any(|name| name == IDENTITY) {
         create(&*disk, &names, &options)?;
         names = disk.list().map_err(failed)?;
     }
-    let (identity, log) = Log::verify(&*disk, &names)?;
-    if !options.allows_lost_snapshots {
+    let (identity, log) = if options.salvages {
+        let log = Log::salvage(&*disk, &names)?;
+        (Identity::unread(log.segments[0].file.clone()), log)
+    } else {
+        Log::verify(&*disk, &names)?
+    };
+    if !options.allows_lost_snapshots && !options.salvages {
         log.check_snapshots(&*disk)?;
     }
     // Sync the folder before relying on its file names. The previous process may have renamed a
@@ -144,15 +149,11 @@ fn remove_leftovers(disk: &dyn Disk, names: &[String], groups: &Groups) -> Resul
     Ok(())
 }
 
-/// The sorted numbers of the log files. Fails if there is no file or the numbers have a gap.
-fn segment_numbers(names: &[String]) -> Result<Vec<u64>, Error> {
+/// The sorted numbers of the log files.
+fn segment_numbers(names: &[String]) -> Vec<u64> {
     let mut numbers: Vec<u64> = names.iter().filter_map(|name| segment_number(name)).collect();
     numbers.sort_unstable();
-    let first = *numbers.first().ok_or_else(|| Error::missing(&segment_name(1)))?;
-    match (first..).zip(&numbers).find(|(expected, got)| expected != *got) {
-        Some((expected, _)) => Err(Error::missing(&segment_name(expected))),
-        None => Ok(numbers),
-    }
+    numbers
 }
 
 fn segment_number(name: &str) -> Option<u64> {
@@ -161,6 +162,7 @@ fn segment_number(name: &str) -> Option<u64> {
 }
 
 /// The state of a log that was read from disk.
+#[derive(Default)]
 pub(crate) struct Log {
     pub(crate) groups: Groups,
     pub(crate) segments: VecDeque<Segment>,
@@ -185,24 +187,62 @@ impl Log {
     /// complete. Changes nothing.
     pub(crate) fn verify(disk: &dyn Disk, names: &[String]) -> Result<(Identity, Self), Error> {
         let identity = Identity::read(disk)?;
-        let numbers = segment_numbers(names)?;
-        identity.check_last_file(disk, &numbers)?;
-        let log = Self::read(disk, &numbers)?;
-        identity.check_last_batch(disk, log.next_batch)?;
-        Ok((identity, log))
+        let numbers = segment_numbers(names);
+        let verify = |numbers: &[u64]| {
+            let first = *numbers.first().ok_or_else(|| Error::missing(&segment_name(1)))?;
+            if let Some((gap, _)) = (first..).zip(numbers).find(|(expected, got)| expected != *got)
+            {
+                return Err(Error::missing(&segment_name(gap)));
+            }
+            identity.check_last_file(disk, numbers)?;
+            let log = Self::read(disk, numbers)?;
+            identity.check_last_batch(disk, log.next_batch).map(|()| log)
+        };
+        let error = match verify(&numbers) {
+            Ok(log) => return Ok((identity, log)),
+            Err(error) => error,
+        };
+        // A folder that was copied twice may have old files that the log deleted in between. So try
+        // the log without the files before the error, but always with its last file.
+        let last = identity.last.map_or(0, |last| last.number);
+        let mut first = 0;
+        let mut failed = error.clone();
+        while let Some(at) = segment_number(&failed.file).filter(|at| (first..=last).contains(at))
+            && failed.is_beyond_repair()
+        {
+            first = at.max(first + 1);
+            let (leftovers, rest) = numbers.split_at(numbers.partition_point(|it| *it < first));
+            let Err(next) = verify(rest) else {
+                let names: Vec<_> = leftovers.iter().copied().map(segment_name).collect();
+                let reason = format!("{LEFTOVERS}: {}", names.join(" "));
+                return Err(if rest.contains(&last) { error.because(reason) } else { error });
+            };
+            failed = next;
+        }
+        Err(error)
+    }
+
+    /// Reads the newest log file whose start is intact, up to its first damage. Each file starts
+    /// with a summary of all groups, so that is enough to find their snapshots.
+    fn salvage(disk: &dyn Disk, names: &[String]) -> Result<Self, Error> {
+        let read = |number| {
+            let name = segment_name(number);
+            let file = disk.open(&name).ok()?;
+            let mut log = Self::default();
+            if log.read_segment(number, &name, file.clone()).is_err() {
+                log.segments.push_back(Segment { number, file, first_batch: 0, address: 0 });
+            }
+            Some(log).filter(|log| !log.groups.is_empty())
+        };
+        // A recycled file has a high number, but old batches.
+        let newest =
+            segment_numbers(names).into_iter().filter_map(read).max_by_key(|it| it.next_batch);
+        newest.ok_or_else(|| Error::new(ErrorKind::Damaged).because("no log file is readable"))
     }
 
     /// Reads the log files with these numbers. `numbers` must not be empty.
     fn read(disk: &dyn Disk, numbers: &[u64]) -> Result<Self, Error> {
-        let mut log = Self {
-            groups: Groups::new(),
-            segments: VecDeque::new(),
-            reserve: VecDeque::new(),
-            next_batch: 0,
-            next_address: 0,
-            last_batch: 0..0,
-            unfinished: None,
-        };
+        let mut log = Self::default();
         for &number in numbers {
             let name = segment_name(number);
             let file = disk.open(&name).map_err(|error| Error::io(&name, error))?;

@@ -9,6 +9,7 @@ mod damage;
 mod fixture;
 mod full_disk;
 mod groups;
+mod leftovers;
 mod limits;
 mod power_loss;
 mod real_disk;
