@@ -92,10 +92,10 @@ fn members() -> Command {
         on_groups("add", "Add a host, correct its address, or replace its lost disk", "600")
             .args([host("HOST", "The id of the host"), address()])
             .arg(flag("learner", "Add the host as a permanent learner"))
-            .arg(flag("wait", "Wait until the host is a voter").conflicts_with("learner")),
+            .arg(flag("wait", "Wait until the machine at the address has its role")),
         on_groups("remove", "Remove a host from its groups", "60")
             .arg(host("HOST", "The id of the host")),
-        on_groups("replace", "Add a host, wait until it is a voter, remove another", "600").args([
+        on_groups("replace", "Add a host in the role of another, and remove that", "600").args([
             host("OLD", "The id of the host to remove"),
             host("NEW", "The id of the host to add"),
             address(),
@@ -141,15 +141,18 @@ fn restore() -> Command {
         .arg(path("from", "PATH", "A backup, a folder of backups, or - for stdin").required(true))
         .arg(needed(option("id", "HOST", "The id of this host").value_parser(id)))
         .arg(needed(member.value_parser(assignment).action(ArgAction::Append)))
+        .arg(groups())
         .arg(flag("check", "Only verify the backups"))
 }
 
 fn recover() -> Command {
     let reports = Arg::new("REPORT").help("The `recover inspect` reports of all survivors");
     family("recover", "Recover groups that have permanently lost their quorum").subcommands([
-        on_host("inspect", "Print the report of a stopped survivor, for the other survivors"),
+        on_host("inspect", "Print the report of a stopped survivor, for the other survivors")
+            .arg(groups().help("Groups that the folder must have; the report covers all groups")),
         on_host("continue", "Continue from the newest log; run on every stopped survivor")
-            .arg(reports.value_parser(place(paths::other)).num_args(0..)),
+            .arg(reports.value_parser(place(paths::other)).num_args(0..))
+            .arg(groups()),
     ])
 }
 
@@ -206,11 +209,13 @@ fn on_host(name: &'static str, about: &'static str) -> Command {
 }
 
 fn on_groups(name: &'static str, about: &'static str, timeout: &'static str) -> Command {
-    let group = option("group", "ID,...", "Group ids [default: all applicable groups]").short('g');
     let waits = option("timeout", "SECONDS", "How long to wait for each response");
-    on_host(name, about)
-        .arg(group.value_parser(id).value_delimiter(',').action(ArgAction::Append))
-        .arg(waits.value_parser(seconds).default_value(timeout))
+    on_host(name, about).arg(groups()).arg(waits.value_parser(seconds).default_value(timeout))
+}
+
+fn groups() -> Arg {
+    let group = option("group", "ID,...", "Group ids [default: all applicable groups]").short('g');
+    group.value_parser(id).value_delimiter(',').action(ArgAction::Append)
 }
 
 fn required(name: &'static str, help: &'static str) -> Arg {

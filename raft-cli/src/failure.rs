@@ -76,6 +76,7 @@ impl Failure {
 pub(crate) fn for_tool(text: &str) -> String {
     text.replace("call add_member", "run add_member")
         .replace("add_member", "`raftcore members add`")
+        .replace("add_learner", "`raftcore members add --learner`")
         .replace("call recover_lost_quorum", "run recover_lost_quorum")
         .replace("recover_lost_quorum", "`raftcore recover`")
 }

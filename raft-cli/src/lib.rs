@@ -17,6 +17,7 @@ mod folder;
 mod manual;
 mod output;
 mod running;
+mod shell;
 mod stopped;
 mod system;
 mod target;

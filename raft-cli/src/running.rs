@@ -21,7 +21,7 @@ const GRACE: Duration = Duration::from_secs(30);
 const HEAVY_BATCH: usize = 16;
 
 pub(crate) struct Running {
-    folder: PathBuf,
+    pub(crate) folder: PathBuf,
     timeout: Duration,
     /// The host's id and address, and the status of each group that the command applies to.
     pub(crate) status: Value,
@@ -81,7 +81,7 @@ impl Running {
             let mut answers = self.begin(call, batch, Some(self.timeout + GRACE));
             for &group in batch {
                 let answer = answers.as_mut().map_err(|it| it.clone());
-                match answer.and_then(|it| it.next(&mut io::sink())).and_then(|it| parse(&it)) {
+                match answer.and_then(|it| it.next(&mut &progress)).and_then(|it| parse(&it)) {
                     Ok(result) => results.done.push((group, result)),
                     Err(failure) => results.failed.push((group, failure)),
                 }

@@ -10,13 +10,13 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use raftcore_host::repair::{self, Crash, FailedCommand};
-use raftcore_log::{Disk, DiskFile, ErrorKind, Folder, Options, Report};
+use raftcore_log::{Disk, DiskFile, Folder, Options, Report};
 
 use crate::failure::{Failure, Result};
-use crate::folder::check_unused;
+use crate::folder::{IDENTITY_FILE, check_unused};
 use crate::output::named;
-use crate::system;
 use crate::terminal::Progress;
+use crate::{shell, system};
 
 pub(crate) struct Stopped {
     pub(crate) path: PathBuf,
@@ -43,29 +43,38 @@ impl Stopped {
     /// Opens the data folder read-only. Any repairs that opening the log would make are not written
     /// to disk.
     pub(crate) fn read(&self) -> Result<Folder> {
-        let _progress = Progress::start("reading the log", 0);
-        let opened = Folder::open_on(Arc::new(ReadOnly(self.path.clone())), &Options::default());
-        let folder = opened.map_err(|error| self.unreadable(&error))?;
-        self.check_wanted(&folder.groups())?;
-        Ok(folder)
+        self.open(|_| {})
     }
 
     /// Like [`read`](Self::read), but tolerates lost snapshot files, as recovery from a lost quorum
     /// does.
     pub(crate) fn read_survivor(&self) -> Result<Folder> {
+        self.open(|options| options.allows_lost_snapshots = true)
+    }
+
+    /// Like [`read`](Self::read), but only for the snapshots. If the log or a snapshot is damaged,
+    /// reads what it can, and also returns the first damage.
+    pub(crate) fn read_snapshots(&self) -> Result<(Folder, Option<raftcore_log::Error>)> {
+        let damage = raftcore_log::inspect_disk(&ReadOnly(self.path.clone()), true).err();
+        match damage.filter(|it| it.is_beyond_repair() || !self.path.join(IDENTITY_FILE).exists()) {
+            None => Ok((self.read()?, None)),
+            damage => Ok((self.open(|options| options.salvages = true)?, damage)),
+        }
+    }
+
+    pub(crate) fn snapshot_files(&self) -> usize {
+        let names = ReadOnly(self.path.clone()).list().unwrap_or_default();
+        names.iter().filter(|name| name.ends_with(".snapshot")).count()
+    }
+
+    fn open(&self, adjust: fn(&mut Options)) -> Result<Folder> {
         let _progress = Progress::start("reading the log", 0);
         let mut options = Options::default();
-        options.allows_lost_snapshots = true;
-        Folder::open_on(Arc::new(ReadOnly(self.path.clone())), &options).map_err(|error| {
-            let cure = "Treat this folder as lost, and recover with the other surviving hosts. \
-                        If there are none, use `raftcore restore`";
-            match error.kind {
-                ErrorKind::Damaged | ErrorKind::MissingFile if check_unused(&self.path).is_ok() => {
-                    Failure::at(&self.path, format!("{error}. {cure}"))
-                }
-                _ => self.unreadable(&error),
-            }
-        })
+        adjust(&mut options);
+        let opened = Folder::open_on(Arc::new(ReadOnly(self.path.clone())), &options);
+        let folder = opened.map_err(|error| self.unreadable(&error))?;
+        self.check_wanted(&folder.groups())?;
+        Ok(folder)
     }
 
     /// Returns the selected groups that are stored in `folder`, which [`read`](Self::read) has
@@ -108,12 +117,15 @@ impl Stopped {
 
     fn unreadable(&self, error: &raftcore_log::Error) -> Failure {
         let mut failure = Failure::at(&self.path, error);
-        if matches!(error.kind, ErrorKind::Damaged | ErrorKind::MissingFile) {
-            failure.message += ". Check the hardware, and keep a copy of the folder. If the other \
-                                members have a leader, start this host on an empty folder, and \
-                                run `raftcore members add` on one of them. If they have no \
-                                quorum, use `raftcore recover` on them. If they are lost, too, \
-                                use `raftcore restore`";
+        if error.is_beyond_repair() {
+            failure.message += &format!(
+                ". Check the hardware. If the other members have a leader, move this folder \
+                 aside, start its host, and run `raftcore members add` on one of them. If they \
+                 have no quorum, use `raftcore recover` on them: this folder counts as lost. If \
+                 they are lost, too, run `raftcore backup {} --last-snapshot --to-folder NEW`, \
+                 and use `raftcore restore`",
+                shell::path(&self.path)
+            );
         }
         // If a host has started on the folder while the tool was reading, report that instead of
         // damage: the host's writes can make the files look corrupt.

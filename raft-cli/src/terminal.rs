@@ -109,6 +109,21 @@ impl Progress {
     }
 }
 
+/// Prints each write as a line of its own, in place of the progress line.
+impl Write for &Progress {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        if io::stderr().is_terminal() {
+            let _ = write!(io::stderr(), "\r\x1b[K");
+        }
+        tell(&String::from_utf8_lossy(line));
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
 impl Drop for Progress {
     fn drop(&mut self) {
         if let Some((sender, thread)) = self.ticker.take() {

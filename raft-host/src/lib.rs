@@ -121,7 +121,7 @@ pub use crate::api::opening::NewGroup;
 pub use crate::api::session::Session;
 pub use crate::offline::backup_files::{BackupInfo, check_backup};
 #[doc(hidden)]
-pub use crate::offline::backup_files::{backup_stored_snapshot, has_snapshot};
+pub use crate::offline::backup_files::{backup_members, backup_stored_snapshot, has_snapshot};
 #[doc(hidden)]
 pub use crate::offline::failed_commands as repair;
 pub use crate::offline::from_backup::{Restored, restore_backup};

@@ -1,15 +1,21 @@
 //! Advice for the operator of a group whose members are lost or unreachable. Adding a member needs
 //! a leader, so the advice depends on how many voters are left.
 
+use std::collections::BTreeMap;
+use std::path::Path;
+
 use raftcore_host::repair;
 use serde_json::Value;
 
-use crate::output::{cell, items, named};
+use crate::output::{all_named, items, named};
+use crate::running::id_of;
+use crate::shell;
 
 /// A host counts as unreachable after this many seconds without contact. Even idle hosts stay in
 /// contact, because they ping each other.
 const SILENT_SECONDS: f64 = 5.0;
-const RECOVER: &str = "stop the survivors, and run `raftcore recover inspect` on each";
+/// Stands for the option `--group` in advice that several groups may share.
+const GROUPS: &str = "\0";
 
 /// The host ids of the voters that match a predicate.
 fn voters(group: &Value, fits: impl Fn(&Value) -> bool) -> Vec<&Value> {
@@ -34,30 +40,51 @@ pub(super) fn lacks_quorum(group: &Value) -> bool {
 }
 
 /// Returns advice for the operator about members that have lost their disk or are unreachable.
-pub(super) fn about_members(group: &Value, host: &Value) -> Vec<String> {
-    let id = &group["group"];
-    let lost = items(&group["members"]).iter().filter(|member| is_lost(member));
-    let has_lost = |it: &Value| format!("Group {id}: host {} has lost its disk", it["host"]);
-    if lacks_quorum(group) {
-        return lost.map(|it| has_lost(it) + ".").chain(without_quorum(group, host)).collect();
+/// Groups with the same trouble share one line.
+pub(super) fn about_members(groups: &[Value], host: &Value, folder: &Path) -> Vec<String> {
+    let mut all: BTreeMap<String, Vec<u64>> = BTreeMap::new();
+    for group in groups {
+        let lost = items(&group["members"]).iter().filter(|member| is_lost(member));
+        let lost = lost.map(|member| about_lost(member, group, folder));
+        for advice in lost.chain(without_quorum(group, host)) {
+            all.entry(advice).or_default().push(id_of(group));
+        }
     }
-    // If this member has stopped, it rejects calls and knows no leader. The advice must then send
-    // the user to another member to run `members add`.
-    let place = if group["stopped"].is_null() { "" } else { " on a member that has a leader" };
-    let cure = |it: &Value| {
-        let host = &it["host"];
-        let address = cell(&it["address"]);
-        format!("{}: run `raftcore members add FOLDER {host} {address}`{place}.", has_lost(it))
+    let line = |(advice, ids): (String, Vec<u64>)| {
+        format!("{}: {}", named("Group", &ids), advice.replace(GROUPS, &shell::groups(&ids)))
     };
-    lost.map(cure).collect()
+    all.into_iter().map(line).collect()
+}
+
+fn about_lost(member: &Value, group: &Value, folder: &Path) -> String {
+    let host = member["host"].as_u64().unwrap_or(0);
+    if lacks_quorum(group) {
+        return format!("host {host} has lost its disk.");
+    }
+    // A member that has stopped rejects calls, so the command must run on another.
+    let (folder, place) = match group["stopped"] {
+        Value::Null => (folder, ""),
+        _ => (Path::new("FOLDER"), " on a member that has a leader"),
+    };
+    let address = member["address"].as_str().unwrap_or_default();
+    let add = shell::add(folder, (host, address), member["never_votes"] == true, GROUPS);
+    format!("host {host} has lost its disk: run `{add}`{place}.")
 }
 
 fn without_quorum(group: &Value, host: &Value) -> Option<String> {
-    let id = &group["group"];
+    let members: Vec<_> = items(&group["members"]).iter().map(|it| &it["host"]).collect();
+    let recover = format!(
+        "stop the survivors among {}, and on each run `raftcore recover inspect FOLDER`, then \
+         `raftcore recover continue FOLDER REPORTS{GROUPS}`",
+        all_named("host", &members)
+    );
+    if !lacks_quorum(group) {
+        return None;
+    }
     if is_quorum_lost(group) {
         return Some(format!(
-            "Group {id} has lost its quorum. Some hosts run without their old data folders: \
-             restart them on those folders. If those folders are permanently lost, {RECOVER}."
+            "the quorum is lost. Some hosts run without their old data folders: restart them on \
+             those folders. If those folders are permanently lost, {recover}."
         ));
     }
     let is_silent = |member: &Value| {
@@ -73,8 +100,8 @@ fn without_quorum(group: &Value, host: &Value) -> Option<String> {
         2 * (silent.len() + voters(group, is_lost).len()) >= voters(group, |_| true).len();
     (!silent.is_empty() && is_majority_missing && host["is_stalled"] != true).then(|| {
         format!(
-            "Group {id} has no quorum: start {}, or repair the network. Only if too many folders \
-             are permanently lost, {RECOVER}.",
+            "there is no quorum: start {}, or repair the network. Only if too many folders are \
+             permanently lost, {recover}.",
             named("host", &silent)
         )
     })
@@ -83,9 +110,9 @@ fn without_quorum(group: &Value, host: &Value) -> Option<String> {
 /// If the host's message `reason` recommends `add_member`, returns a hint on recovering a lost
 /// quorum. `add_member` needs a quorum, and the host cannot know whether the group still has one.
 pub(super) fn about_being_added(reason: &str) -> Option<String> {
-    let advice =
-        format!("Adding this host needs a leader. If too few members are left, {RECOVER}.");
-    reason.contains("add_member").then_some(advice)
+    let advice = "Adding this host needs a leader. If too few members are left, `raftcore status` \
+                  on one of them shows the `raftcore recover` commands.";
+    reason.contains("add_member").then(|| advice.to_owned())
 }
 
 /// Returns advice for a member that stopped because the application cannot decode a command.
@@ -111,12 +138,13 @@ mod tests {
         };
         let members: Value = (1..=3).map(member).collect();
         let group = json!({ "group": 1, "host": 1, "leader": leader, "members": members });
-        about_members(&group, &json!({})).concat()
+        about_members(&[group], &json!({}), Path::new("my data")).concat()
     }
 
     #[test]
     fn advice_suggests_members_add_only_if_the_group_has_a_quorum() {
-        assert!(advice(Some(1), &[3], &[]).contains("`raftcore members add FOLDER 3 a:1`"));
+        let add = "`raftcore members add 'my data' 3 a:1 --group 1 --wait`";
+        assert!(advice(Some(1), &[3], &[]).contains(add));
         assert_eq!(advice(None, &[], &[3]), "");
         for (advice, first_step) in [
             (advice(Some(1), &[2, 3], &[]), "without their old data folders"),

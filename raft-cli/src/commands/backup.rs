@@ -24,13 +24,17 @@ use crate::terminal::{Progress, confirm, tell};
 /// The file extension of the backups in a folder of backups.
 pub(super) const EXTENSION: &str = "backup";
 
+pub(super) fn file_name(group: u64) -> String {
+    format!("group-{group}.{EXTENSION}")
+}
+
 enum Source {
     Host { running: Running, is_local: bool },
     LastSnapshot(Folder),
 }
 
 pub(crate) fn backup(arguments: &Arguments<'_>) -> Result<Output> {
-    let (source, groups) = Source::find(arguments)?;
+    let (source, groups, unreadable) = Source::find(arguments)?;
     if arguments.path("to").is_some()
         && let Some(unopened) = source.unopened(arguments).ok().filter(|it| !it.is_empty())
     {
@@ -54,29 +58,52 @@ pub(crate) fn backup(arguments: &Arguments<'_>) -> Result<Output> {
             )));
         }
     };
-    Ok(Output::new(to_json(&infos)).lines(to_table(&infos)))
+    Ok(Output::new(to_json(&infos)).lines(to_table(&infos)).failing(unreadable))
 }
 
 impl Source {
-    fn find(arguments: &Arguments<'_>) -> Result<(Self, Vec<u64>)> {
+    /// Also returns the groups to back up, and a failure for those that damage has made unreadable.
+    fn find(arguments: &Arguments<'_>) -> Result<(Self, Vec<u64>, Option<Failure>)> {
         match (Target::find(arguments)?, arguments.flag("last-snapshot")) {
             (Target::Running(running), false) => {
                 let mut groups = running.ids_where(|_| true);
                 if arguments.groups().is_empty() && arguments.path("to-folder").is_some() {
                     skip_left(&mut groups, &running)?;
                 }
-                Ok((Self::Host { running, is_local: arguments.flag("local") }, groups))
+                Ok((Self::Host { running, is_local: arguments.flag("local") }, groups, None))
             }
             (Target::Stopped(stopped), true) => {
                 tell("The commands after the last snapshot are not in this backup.");
                 tell("The backup's time is that of the last command in the snapshot.");
-                let folder = stopped.read()?;
+                let (folder, damage) = stopped.read_snapshots()?;
                 let is_all = arguments.groups().is_empty();
-                let groups = if is_all { stored_groups(&folder) } else { stopped.groups(&folder) };
+                let mut groups =
+                    if is_all { stored_groups(&folder) } else { stopped.groups(&folder) };
                 if groups.is_empty() {
                     return Err(Failure::at(&stopped.path, "the folder has no group"));
                 }
-                Ok((Self::LastSnapshot(folder), groups))
+                let Some(damage) = damage else {
+                    return Ok((Self::LastSnapshot(folder), groups, None));
+                };
+                tell(&format!("Warning: {damage}. Later snapshots and groups may be missing."));
+                let is_one_file = arguments.path("to").is_some() && groups.len() > 1;
+                let is_lost = |group: &mut u64| {
+                    !is_one_file
+                        && backup_stored_snapshot(&folder, *group, &mut io::sink()).is_err()
+                };
+                let lost: Vec<u64> = groups.extract_if(.., is_lost).collect();
+                let failure = match &lost[..] {
+                    [] if is_all && stopped.snapshot_files() > groups.len() => {
+                        Some("some groups".into())
+                    }
+                    [] => None,
+                    _ => Some(all_named("group", &lost)),
+                };
+                match failure.map(|it| Failure::failed(format!("found no intact snapshot of {it}")))
+                {
+                    Some(failure) if groups.is_empty() => Err(failure),
+                    failure => Ok((Self::LastSnapshot(folder), groups, failure)),
+                }
             }
             (Target::Running(_), true) => {
                 Err(unreachable(&arguments.folder(), "the host is running: omit --last-snapshot"))
@@ -219,7 +246,7 @@ impl Source {
         let mut infos = Vec::new();
         let progress = Progress::start("writing backups", groups.len());
         for (place, &group) in groups.iter().enumerate() {
-            let name = format!("group-{group}.{EXTENSION}");
+            let name = file_name(group);
             let file = files::create(&partial.path.join(&name), PRIVATE).map_err(failed)?;
             let info = self.fill(group, (&file, path), &progress);
             infos.push(info.map_err(|failure| with_untried(failure, &groups[place + 1..]))?);

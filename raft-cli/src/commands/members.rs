@@ -9,7 +9,7 @@ use crate::failure::{Failure, Result};
 use crate::output::{Output, cell, items, named};
 use crate::running::Running;
 use crate::target::Target;
-use crate::terminal::confirm;
+use crate::terminal::{confirm, tell};
 
 pub(crate) fn list(arguments: &Arguments<'_>) -> Result<Output> {
     let running = Target::running(arguments)?;
@@ -53,14 +53,18 @@ pub(crate) fn add(arguments: &Arguments<'_>) -> Result<Output> {
             &[line, "To avoid that, choose the host's groups with --group.".into()],
         )?;
     }
-    let call = if arguments.flag("learner") { Call::AddLearner } else { Call::AddMember };
-    let mut added = running.call("adding the host", &call(host, address), &groups);
+    let (call, role): (fn(_, _) -> _, _) = match arguments.flag("learner") {
+        true => (Call::AddLearner, "learner"),
+        false => (Call::AddMember, "voter"),
+    };
+    let added = running.call("adding the host", &call(host, address.clone()), &groups);
+    let was_added = format!("Host {host} was added to");
     if !arguments.flag("wait") || !added.failed.is_empty() {
-        return Ok(added.report(None, &format!("Host {host} was added to")));
+        return Ok(added.report(None, &was_added));
     }
-    added =
-        running.call("waiting for the promotion to voter", &Call::WaitUntilVoter(host), &groups);
-    Ok(added.report(None, &format!("Host {host} is a voter in")))
+    tell(&format!("{was_added} {}.", named("group", &groups)));
+    let waited = running.call("waiting for the host", &Call::WaitUntilAt(host, address), &groups);
+    Ok(waited.report(None, &format!("Host {host} is a {role} in")))
 }
 
 pub(crate) fn remove(arguments: &Arguments<'_>) -> Result<Output> {

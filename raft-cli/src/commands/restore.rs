@@ -1,21 +1,26 @@
 //! The command `restore`.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, BufReader, IsTerminal, Read, Seek};
 use std::path::{Path, PathBuf};
 
-use raftcore_host::{BackupInfo, Restored, check_backup, check_restored_members, restore_backups};
+use raftcore_host::{
+    BackupInfo, Restored, backup_members, check_backup, check_restored_members, restore_backups,
+};
 use serde_json::{Value, json};
 
-use super::backup::{EXTENSION, to_json, to_table};
+use super::backup::{EXTENSION, file_name, to_json, to_table};
 use crate::arguments::Arguments;
 use crate::contents::{self, Contents, Fingerprint};
 use crate::failure::{Failure, Result};
-use crate::files;
 use crate::folder::check_unused;
 use crate::output::{Output, named};
-use crate::system;
 use crate::terminal::{Progress, confirm, tell};
+use crate::{files, shell, system};
+
+/// The hosts of a group, each with whether it is a permanent learner.
+type Hosts = BTreeMap<u64, bool>;
 
 /// A backup to read. The file is opened early, before the process switches to the user who owns the
 /// data folder.
@@ -28,7 +33,9 @@ struct Input {
 }
 
 pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
-    let inputs = open(&arguments.value::<PathBuf>("from"))?;
+    let from: PathBuf = arguments.value("from");
+    let chosen = arguments.groups();
+    let inputs = open(&from, &chosen)?;
     if arguments.flag("check") {
         let infos = check(inputs.iter())?;
         return Ok(Output::new(to_json(&infos))
@@ -37,6 +44,7 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
     }
     let host = arguments.value("id");
     let members = arguments.values("member");
+    check_old_members(&inputs, &from, &members, &chosen)?;
     check_restored_members(host, &members).map_err(|error| Failure::usage(error.reason))?;
     let folder = arguments.folder();
     check_unused(&folder)?;
@@ -61,7 +69,7 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
     system::become_owner(&folder)?;
     // The library's error does not say which backup file is faulty. So after a failure, check the
     // files to find the faulty one.
-    let restored = write(&inputs, &folder, (host, &members))
+    let restored = write(&inputs, &folder, (host, &members), &chosen)
         .map_err(|failure| check(files()).err().unwrap_or(failure))?;
     let groups = restored.iter().map(|it| json!({ "group": it.group, "index": it.index }));
     let ids: Vec<u64> = restored.iter().map(|it| it.group).collect();
@@ -72,12 +80,54 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
              their folders."
         ))
         .line(
-            "If another host's folder also has other groups, do not empty it: delete only the \
+            "If another host's folder also has other groups, keep it, and delete only the \
              restored groups from that folder.",
         ))
 }
 
-fn open(from: &Path) -> Result<Vec<Input>> {
+/// A group that its restored host does not open is founded again on the other hosts, empty. If the
+/// groups' old members suggest that, prints where to restore which. Fails if they had different
+/// members, and none were chosen.
+fn check_old_members(
+    inputs: &[Input],
+    from: &Path,
+    new: &[(u64, String)],
+    chosen: &[u64],
+) -> Result<()> {
+    let mut kinds: BTreeMap<Hosts, Vec<u64>> = BTreeMap::new();
+    for (group, hosts) in inputs.iter().filter_map(Input::members) {
+        kinds.entry(hosts).or_default().push(group);
+    }
+    let new: BTreeMap<u64, String> = new.iter().cloned().collect();
+    let must_choose = chosen.is_empty() && kinds.len() > 1;
+    let address = |host| new.get(&host).map_or("", String::as_str);
+    for (hosts, groups) in &kinds {
+        let (learners, voters): (Vec<u64>, Vec<u64>) = hosts.keys().partition(|it| hosts[it]);
+        let is_elsewhere = new.keys().position(|it| hosts.contains_key(it)) > Some(0);
+        let Some(first) = voters.first().filter(|_| must_choose || is_elsewhere) else { continue };
+        let member = |host: &u64| format!(" --member {host}={}", shell::address(address(*host)));
+        let members: String = voters.iter().map(member).collect();
+        let from = shell::path(from);
+        let chosen = shell::groups(groups);
+        tell(&format!(
+            "Warning: restore {} on a host that opens it, or it is founded again, empty.",
+            named("group", groups)
+        ));
+        tell(&format!(
+            "On host {first}: `raftcore restore FOLDER --from {from} --id {first}{members}{chosen}`"
+        ));
+        for host in learners {
+            let add = shell::add(Path::new("FOLDER"), (host, address(host)), true, &chosen);
+            tell(&format!("On host {first}, when it runs: `{add}`"));
+        }
+    }
+    if must_choose {
+        return Err(Failure::usage("the groups had different members: choose them with --group"));
+    }
+    Ok(())
+}
+
+fn open(from: &Path, chosen: &[u64]) -> Result<Vec<Input>> {
     if from == Path::new("-") {
         if io::stdin().is_terminal() {
             return Err(Failure::usage("--from - needs a pipe or a file as standard input"));
@@ -85,11 +135,12 @@ fn open(from: &Path) -> Result<Vec<Input>> {
         return Ok(vec![Input { path: "standard input".into(), file: None, listed: None }]);
     }
     if from.is_dir() {
-        return open_folder(from);
+        return open_folder(from, chosen);
     }
     let name = from.file_name().unwrap_or_default().to_string_lossy();
     if let Ok(Some(Contents(set))) = Contents::read(files::parent(from))
         && set.len() > 1
+        && chosen.is_empty()
         && set.contains_key(&*name)
     {
         let count = set.len();
@@ -101,7 +152,7 @@ fn open(from: &Path) -> Result<Vec<Input>> {
     Ok(vec![Input::open(from.to_owned(), None)?])
 }
 
-fn open_folder(folder: &Path) -> Result<Vec<Input>> {
+fn open_folder(folder: &Path, chosen: &[u64]) -> Result<Vec<Input>> {
     let entries = fs::read_dir(folder).and_then(|all| all.map(|it| Ok(it?.path())).collect());
     let mut paths: Vec<PathBuf> = entries.map_err(|error| Failure::at(folder, error))?;
     paths.retain(|path| path.extension().is_some_and(|it| it == EXTENSION));
@@ -111,8 +162,14 @@ fn open_folder(folder: &Path) -> Result<Vec<Input>> {
     });
     paths.sort();
     let name = |path: &PathBuf| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    let mut contents = Contents::read(folder)?;
+    if !chosen.is_empty() {
+        // The other groups' files may be missing or damaged.
+        let wanted: BTreeSet<String> = chosen.iter().copied().map(file_name).collect();
+        paths = wanted.iter().map(|name| folder.join(name)).collect();
+        contents.iter_mut().for_each(|it| it.0.retain(|name, _| wanted.contains(name)));
+    }
     let names: Vec<String> = paths.iter().map(name).collect();
-    let contents = Contents::read(folder)?;
     contents.iter().try_for_each(|contents| contents.check_names(folder, &names))?;
     if paths.is_empty() {
         return Err(Failure::at(folder, format!("the folder has no file *.{EXTENSION}")));
@@ -140,6 +197,12 @@ impl Input {
 
     fn is_plain_file(&self) -> bool {
         self.file.as_ref().is_some_and(|file| file.metadata().is_ok_and(|it| it.is_file()))
+    }
+
+    /// The group and its hosts. `None` for a pipe, and for a damaged file.
+    fn members(&self) -> Option<(u64, Hosts)> {
+        let file = self.file.as_ref().filter(|_| self.is_plain_file())?;
+        backup_members(&mut BufReader::new(file))
     }
 
     /// Returns a reader for the backup. A regular file is first rewound to its start.
@@ -187,12 +250,17 @@ fn check<'a>(inputs: impl Iterator<Item = &'a Input> + Clone) -> Result<Vec<Back
     Ok(infos)
 }
 
-fn write(inputs: &[Input], path: &Path, cluster: (u64, &[(u64, String)])) -> Result<Vec<Restored>> {
+fn write(
+    inputs: &[Input],
+    path: &Path,
+    cluster: (u64, &[(u64, String)]),
+    chosen: &[u64],
+) -> Result<Vec<Restored>> {
     let progress = Progress::start("restoring", 0);
     let mut readers = inputs.iter().map(|it| it.reader(&progress)).collect::<Result<Vec<_>>>()?;
     let mut readers: Vec<_> = readers.iter_mut().map(|it| it as &mut dyn Read).collect();
     let mut restored =
-        restore_backups(&mut readers, path, cluster).map_err(|error| match inputs {
+        restore_backups(&mut readers, path, cluster, chosen).map_err(|error| match inputs {
             [input] => Failure::at(&input.path, error.reason),
             _ => error.into(),
         })?;

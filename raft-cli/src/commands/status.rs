@@ -94,7 +94,7 @@ fn of_running(running: &Running) -> Output {
         output = output.line("").lines(member_table(groups));
     }
     let troubles = troubles(status);
-    with_remarks(output, groups, status)
+    with_remarks(output, groups, advice::about_members(groups, status, &running.folder))
         .lines((!troubles.is_empty()).then(String::new))
         .lines(troubles)
 }
@@ -201,12 +201,12 @@ pub(super) fn state(group: &Value, host: &Value) -> String {
     }
 }
 
-fn with_remarks(output: Output, groups: &[Value], host: &Value) -> Output {
-    let remarks: Vec<String> = groups.iter().flat_map(|group| remarks(group, host)).collect();
+fn with_remarks(output: Output, groups: &[Value], advice: Vec<String>) -> Output {
+    let remarks: Vec<String> = groups.iter().flat_map(remarks).chain(advice).collect();
     if remarks.is_empty() { output } else { output.line("").lines(remarks) }
 }
 
-fn remarks(group: &Value, host: &Value) -> Vec<String> {
+fn remarks(group: &Value) -> Vec<String> {
     let id = &group["group"];
     let mut remarks = Vec::new();
     if let Some(reason) = group["stopped"].as_str() {
@@ -222,7 +222,6 @@ fn remarks(group: &Value, host: &Value) -> Vec<String> {
     if !skipped.is_empty() {
         remarks.push(format!("Group {id} skips {}.", named("command", skipped)));
     }
-    remarks.extend(advice::about_members(group, host));
     remarks
 }
 
@@ -245,17 +244,22 @@ fn of_stopped(stopped: &Stopped) -> Result<Output> {
     }
     let header = ["group", "member", "term", "commit", "last"];
     let name = host.map_or_else(|| "The host".to_owned(), |host| format!("Host {host}"));
-    let json = json!({ "host": host, "is_running": false, "refused": refusal, "groups": groups });
+    let unfinished = repair::unfinished_recovery(&folder)?;
+    let json = json!({
+        "host": host, "is_running": false, "refused": refusal, "stopped": unfinished,
+        "groups": groups,
+    });
     let refused = |reason| format!("The folder was refused as an old copy: {}", for_tool(reason));
     let output = Output::new(json)
         .line(format!("{name} is not running. This status was read from its folder."))
+        .lines(unfinished.map(|reason| format!("The host cannot start: {reason}.")))
         .lines(refusal.as_deref().map(refused))
         .lines(refusal.as_deref().and_then(advice::about_being_added))
         .line("")
         .table(header, groups.iter().map(|group| header.map(|field| cell(&group[field]))));
     let cures =
         failed.iter().filter_map(|(id, it)| advice::about_undecodable(*id, it.index, &it.reason));
-    Ok(with_remarks(output, &groups, &Value::Null).lines(cures))
+    Ok(with_remarks(output, &groups, cures.collect()))
 }
 
 #[cfg(test)]

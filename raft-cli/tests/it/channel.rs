@@ -71,9 +71,9 @@ fn idle_or_dead_connections_do_not_block_the_host() {
     let (_port, address) = silent_port();
     site.until(&format!("members add 1 2 {address}"));
 
-    // Host 2 never becomes a voter, so each `WaitUntilVoter` call that host 1 accepts stays pending
+    // Host 2 never becomes a voter, so each `WaitUntilAt` call that host 1 accepts stays pending
     // until its client disconnects.
-    let (call, timeout) = (Call::WaitUntilVoter(2), Duration::from_secs(3600));
+    let (call, timeout) = (Call::WaitUntilAt(2, String::new()), Duration::from_secs(3600));
     let request = Request { call, groups: vec![1], timeout };
     let mut waiting = Vec::new();
     wait_for("the limit", || {

@@ -144,11 +144,11 @@ fn host_creates_no_empty_groups_after_a_restore_into_its_folder_was_killed() {
     site.until("backup 1 --to-folder large");
     site.stop(1);
     let line = format!("restore new --from large {NEW} --yes");
-    // Kill the tool at its third read of the backup file. The first two reads fetch only the file's
-    // final checksum and its header.
+    // Kill the tool at its eighth read of the backup file. The earlier reads fetch only the first
+    // block with the group's members, the file's final checksum, and its header.
     let mut strace = Command::new("strace");
     strace.args(["-o", "trace", "-P", "large/group-1.backup"]);
-    strace.arg(format!("--inject=read:{KILL}:when=3"));
+    strace.arg(format!("--inject=read:{KILL}:when=8"));
     strace.arg(env!("CARGO_BIN_EXE_raftcore")).args(line.split_whitespace());
     assert!(!strace.current_dir(&site.folder).output().unwrap().status.success());
     let host = Host::open(site.folder.join("new"), &site.options(1)).unwrap();

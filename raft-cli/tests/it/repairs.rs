@@ -80,7 +80,7 @@ fn recovery_lets_the_last_voter_continue_alone_once_the_user_confirms() {
     let report = site.expect(0, "recover inspect 2");
     fs::write(site.folder.join("report"), &report.bytes).unwrap();
     fs::write(site.folder.join("cut"), &report.bytes[..50]).unwrap();
-    site.expect(0, "recover continue 1 report").says("No group of this folder has lost");
+    site.expect(0, "recover continue 1 report").says("The quorum of group 1 is intact");
     site.expect(1, "recover continue 1 report cut --yes").says("cut: this report is cut short");
     fs::write(site.folder.join("own"), site.expect(0, "recover inspect 1").bytes).unwrap();
 
@@ -130,6 +130,20 @@ fn recovery_keeps_a_copy_of_a_folder_with_a_damaged_snapshot_and_prints_how_to_r
 }
 
 #[test]
+fn status_shows_an_interrupted_recovery() {
+    let mut site = Site::started(1);
+    (2..=4).for_each(|host| site.join(host));
+    site.stop(2);
+    site.write(1, 1, "a");
+    [1, 3, 4].into_iter().for_each(|host| site.stop(host));
+    fs::write(site.folder.join("one"), site.expect(0, "recover inspect 1").bytes).unwrap();
+    site.expect(0, "recover continue 2 one --yes");
+    // The copy was made in the middle of the recovery.
+    site.expect(0, "status 2/set-aside-1").says("recovery was interrupted");
+    assert!(site.expect(0, "status 2 --json").json()["stopped"].is_null());
+}
+
+#[test]
 fn inspecting_a_stopped_host_changes_nothing_and_finds_damage() {
     let mut site = Site::started(1);
     site.write(1, 1, "a");
@@ -176,7 +190,10 @@ fn the_status_of_a_group_without_a_quorum_advises_a_recovery() {
     let mut site = Site::started(1);
     site.join(2);
     site.stop(2);
-    let status = site.until_it("status 1", |ran| ran.text().contains("has no quorum"));
+    let status =
+        site.until_it("status 1", |ran| ran.text().contains("Group 1: there is no quorum"));
     status.says("start host 2");
     status.says("raftcore recover inspect");
+    status.says("survivors among hosts 1, 2");
+    status.says("raftcore recover continue FOLDER REPORTS --group 1");
 }

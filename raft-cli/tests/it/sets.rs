@@ -110,6 +110,48 @@ fn restore_refuses_a_backup_folder_that_does_not_match_its_list_of_files() {
 }
 
 #[test]
+fn restore_reads_only_the_chosen_groups() {
+    let site = backed_up();
+    fs::write(site.folder.join("all/group-1.backup"), "damaged").unwrap();
+    fs::remove_file(site.folder.join("all/group-3.backup")).unwrap();
+    let restore = |from: &str| format!("restore new --from {from} {NEW} --yes --json");
+    site.expect(1, &restore("all -g 2,3")).says("group-3.backup");
+    site.expect(1, &restore("all/group-2.backup -g 3")).says("groups [2], not [3]");
+    assert!(!site.folder.join("new").exists());
+    assert_eq!(site.expect(0, &restore("all -g 2")).each("group"), [2]);
+    assert_eq!(site.expect(0, "log list new --json").each("group"), [2]);
+}
+
+#[test]
+fn a_damaged_or_missing_snapshot_does_not_hide_the_others() {
+    let mut site = Site::started(3);
+    for group in 1..=3 {
+        site.write(1, group, &format!("in {group}"));
+        site.until(&format!("snapshot 1 -g {group}"));
+    }
+    site.stop(1);
+    for (name, mut bytes) in site.files("1").into_iter().filter(|it| it.0.ends_with(".snapshot")) {
+        let path = site.folder.join("1").join(name);
+        match bytes.windows(3).position(|it| it == b"in ").map(|place| place + 3) {
+            Some(place) if bytes[place] == b'1' => fs::remove_file(path).unwrap(),
+            Some(place) if bytes[place] == b'3' => {
+                bytes[place] = b'x';
+                fs::write(path, bytes).unwrap();
+            }
+            _ => {}
+        }
+    }
+    let before = site.files("1");
+    site.expect(1, "backup 1 --last-snapshot --to-folder all").says("snapshot of groups 1, 3");
+    assert_eq!(site.expect(0, "restore --check --from all --json").each("group"), [2]);
+    site.expect(0, "backup 1 --last-snapshot --to two -g 2");
+    site.expect(1, "backup 1 --last-snapshot --to three -g 3").says("snapshot of group 3");
+    assert!(site.files("1") == before);
+    fs::remove_file(site.folder.join("1/raftcore-log")).unwrap();
+    site.expect(0, "backup 1 --last-snapshot --to again -g 2");
+}
+
+#[test]
 fn second_restore_is_allowed_only_before_the_group_has_run() {
     let mut site = backed_up();
     site.write(1, 2, "later");

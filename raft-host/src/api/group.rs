@@ -1,13 +1,13 @@
 //! The handle of a group.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use crate::api::session::Session;
 use crate::engine::{Ask, CommandKind, MAX_COMMAND_BYTES, MAX_REQUEST_ID_BYTES, OperationKind};
 use crate::runtime::Link;
-use crate::runtime::calls::Callback;
+use crate::runtime::calls::{Callback, last_call};
 use crate::runtime::pending::{Pending, blocking};
 use crate::types::error::{Answer, Error};
 use crate::types::status::Status;
@@ -30,6 +30,16 @@ pub struct Group {
     /// Set when a call to close the group starts, and never cleared. Reopening the group returns a
     /// new handle with a flag of its own.
     pub(crate) is_closed: Arc<AtomicBool>,
+    /// `Some` if this handle serves a request of the CLI.
+    pub(crate) tool: Option<Arc<ToolRequest>>,
+}
+
+/// How far a request of the CLI has come in one group. A request may take several calls.
+#[derive(Debug, Default)]
+pub(crate) struct ToolRequest {
+    pub(crate) last_call: AtomicU64,
+    /// The completed steps that the CLI has not been told about yet.
+    pub(crate) steps: Mutex<Vec<String>>,
 }
 
 impl Group {
@@ -41,6 +51,7 @@ impl Group {
             min_index: None,
             is_outdated: Arc::default(),
             is_closed: Arc::default(),
+            tool: None,
         }
     }
 
@@ -142,15 +153,21 @@ impl Group {
         };
         match checked {
             Ok(()) => self.link.start_operation(self.id, self.timeout, kind, callback),
-            Err(error) => callback(Err(error)),
+            Err(error) => return callback(Err(error)),
         }
+        self.note_call();
     }
 
     pub(crate) fn ask(&self, what: Ask, callback: Callback) {
         match self.check_open() {
             Ok(()) => self.link.start(self.id, self.timeout, what, callback),
-            Err(error) => callback(Err(error)),
+            Err(error) => return callback(Err(error)),
         }
+        self.note_call();
+    }
+
+    fn note_call(&self) {
+        self.tool.iter().for_each(|tool| tool.last_call.store(last_call(), Ordering::Relaxed));
     }
 
     fn check_open(&self) -> Result<(), Error> {

@@ -9,6 +9,7 @@ use crate::runtime::calls::Callback;
 use crate::runtime::pending::{Pending, blocking};
 use crate::types::address::{Address, parse_peer};
 use crate::types::error::{Answer, Error, ErrorKind};
+use crate::types::lock;
 use crate::types::status::MemberStatus;
 
 impl Group {
@@ -130,14 +131,12 @@ impl Group {
 
     /// Fails if another member has this address.
     fn check_address(&self, host: u64, text: &str) -> Result<(), Error> {
-        let address = self.parse_address(host, text)?;
         // Ignore members that this host has asked to remove: the status still lists a member
         // briefly after `remove_member` has returned.
         let is_leaving =
             |other| self.link.removals().is_some_and(|it| it.contains(&(self.id(), other)));
         let owner = self.addresses().into_iter().find(|(other, known)| {
-            let has_it = Address::parse(known).is_ok_and(|it| it.is_same(&address));
-            has_it && *other != host && !is_leaving(*other)
+            Address::are_same(known, text) && *other != host && !is_leaving(*other)
         });
         owner.map_or(Ok(()), |(other, _)| {
             let cause = format!(
@@ -209,10 +208,23 @@ impl Group {
         self.start(kind, converting(callback, drop));
     }
 
-    /// Replaces the member `old` with the host `new`: adds `new`, waits until it votes, and removes
-    /// `old`. If `new` takes over the address of `old`, the removal comes first. `old` and `new`
-    /// may be the same host, if its disk was lost. The timeout covers all steps, so allow time for
-    /// transferring a large state.
+    /// Waits until the machine at `address` is the member on `host`, and has its role. Fails as
+    /// soon as that machine refuses. With `is_patient`, a refused connection does not count.
+    pub(crate) fn wait_until_at(
+        &self,
+        host: u64,
+        address: &str,
+        is_patient: bool,
+        done: Callback<()>,
+    ) {
+        let kind = OperationKind::WaitUntilAt { host, address: address.into(), is_patient };
+        self.start(kind, converting(done, drop));
+    }
+
+    /// Replaces the member `old` with the host `new`: adds `new` in the role of `old`, waits until
+    /// the machine at `address` has that role, and removes `old`. If `new` takes over the address
+    /// of `old`, the removal comes first. `old` and `new` may be the same host, if its disk was
+    /// lost. The timeout covers all steps, so allow time for transferring a large state.
     ///
     /// # Errors
     /// Fails with the same errors as [`add_member`](Self::add_member) and
@@ -239,7 +251,7 @@ impl Group {
             match group.and_then(|group| Ok((group.plan_replacement(old, new, &address)?, group))) {
                 Ok((steps, group)) => {
                     let began = group.link.now();
-                    Replacement { group, began, steps, done: 0, callback }.run();
+                    Replacement { group, began, old, new, address, steps, done: 0, callback }.run();
                 }
                 Err(error) => callback(Err(error)),
             }
@@ -258,24 +270,24 @@ impl Group {
     }
 
     fn plan_replacement(&self, old: u64, new: u64, address: &str) -> Result<Vec<Step>, Error> {
-        let members = self.addresses();
-        let find = |host| members.iter().find(|(member, _)| *member == host);
-        let mut steps = vec![Step::Add(new, address.to_owned()), Step::WaitUntilVoter(new)];
-        match find(old) {
-            None if find(new).is_none() => {
-                let reason = format!("host {old} is not a member: add host {new} with add_member");
-                return Err(Error::rejected(reason.into_bytes()));
-            }
-            Some((_, known)) if old != new => {
-                let parsed = Address::parse(address).ok().zip(Address::parse(known).ok());
-                let takes_address = parsed.is_some_and(|(new, old)| new.is_same(&old));
-                steps.insert(if takes_address { 0 } else { steps.len() }, Step::Remove(old));
-            }
-            // No removal step is needed. Either the new host has the same id as `old`, or an
-            // earlier call has already removed `old`.
-            _ => {}
+        let members = self.status().members;
+        let mut both = members.iter().filter(|it| [old, new].contains(&it.host)).peekable();
+        if both.peek().is_none() {
+            let reason = format!("host {old} is not a member: add host {new} with add_member");
+            return Err(Error::rejected(reason.into_bytes()));
         }
-        Ok(steps)
+        let add =
+            Step::Add(if both.all(|it| it.never_votes) { Role::Learner } else { Role::Voter });
+        let wait = |is_patient| Step::Wait { is_patient };
+        Ok(match self.addresses().into_iter().find(|(host, _)| *host == old && old != new) {
+            // The old host may still be running at the address.
+            Some((_, known)) if Address::are_same(&known, address) => {
+                vec![Step::Remove, add, wait(true)]
+            }
+            Some(_) => vec![add, wait(false), Step::Remove],
+            // Either the new host has the same id as `old`, or an earlier call has removed `old`.
+            None => vec![add, wait(false)],
+        })
     }
 }
 
@@ -290,16 +302,20 @@ enum Role {
     Learner,
 }
 
+#[derive(Clone, Copy)]
 enum Step {
-    Add(u64, String),
-    WaitUntilVoter(u64),
-    Remove(u64),
+    Add(Role),
+    Wait { is_patient: bool },
+    Remove,
 }
 
 /// A member replacement in progress.
 struct Replacement {
     group: Group,
     began: Duration,
+    old: u64,
+    new: u64,
+    address: String,
     steps: Vec<Step>,
     done: usize,
     callback: Callback<()>,
@@ -307,31 +323,30 @@ struct Replacement {
 
 impl Replacement {
     fn run(self) {
+        let Some(&step) = self.steps.get(self.done) else { return (self.callback)(Ok(())) };
         let elapsed = self.group.link.now() - self.began;
         let group = self.group.with_timeout(self.group.timeout.saturating_sub(elapsed));
-        match self.steps.get(self.done) {
-            None => (self.callback)(Ok(())),
-            Some(Step::Add(host, address)) => {
-                let host = *host;
-                let address = address.clone();
-                group.add_member_with(
-                    host,
-                    &address,
-                    Box::new(|answer| self.on_step(answer.map(drop))),
-                );
-            }
-            Some(&Step::WaitUntilVoter(host)) => {
-                group.wait_until_voter_with(host, Box::new(|answer| self.on_step(answer)));
-            }
-            Some(&Step::Remove(host)) => {
-                group.remove_member_with(host, Box::new(|answer| self.on_step(answer)));
-            }
+        let Self { old, new, .. } = self;
+        let address = self.address.clone();
+        let next: Callback<()> = Box::new(|answer| self.on_step(answer));
+        match step {
+            Step::Add(role) => group.add(new, &address, role, Box::new(|it| next(it.map(drop)))),
+            Step::Wait { is_patient } => group.wait_until_at(new, &address, is_patient, next),
+            Step::Remove => group.remove_member_with(old, next),
         }
     }
 
     fn on_step(mut self, answer: Answer<()>) {
         match answer {
             Ok(()) => {
+                if let Some(tool) = &self.group.tool {
+                    let (host, done) = match self.steps[self.done] {
+                        Step::Add(_) => (self.new, "was added"),
+                        Step::Wait { .. } => (self.new, "has its role"),
+                        Step::Remove => (self.old, "was removed"),
+                    };
+                    lock(&tool.steps).push(format!("Group {}: host {host} {done}.", self.group.id));
+                }
                 self.done += 1;
                 self.run();
             }

@@ -3,19 +3,21 @@
 use std::io::{self, Write};
 use std::net::Shutdown;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use crate::api::group::Group;
+use crate::engine::OperationKind;
 use crate::runtime::Link;
 use crate::runtime::calls::{Callback, for_pending};
 use crate::runtime::control::{Socket, status};
 use crate::runtime::pending::Pending;
 use crate::types::control::{Call, Reply, Request};
 use crate::types::error::Error;
-use crate::types::json;
 use crate::types::verification::Verification;
+use crate::types::{json, lock};
 
 /// A client that neither sends nor reads for this long is closed.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -33,22 +35,46 @@ pub(super) fn serve(socket: &Arc<Socket>, link: &Arc<Link>) -> io::Result<()> {
     if call == Call::Status {
         return Reply::Done(status(link, &groups).into()).write(&mut stream);
     }
-    let mut answers = Vec::new();
+    let mut calls = Vec::new();
     for id in groups {
         let (pending, callback) = Pending::new();
-        let group = Group::new(id, Arc::clone(link), timeout);
+        let tool = Some(Arc::default());
+        let group = Group { tool, ..Group::new(id, Arc::clone(link), timeout) };
         for_pending(|| start(&call, &group, socket, callback));
-        answers.push(pending);
+        calls.push((pending, group));
     }
+    let (answers, groups): (Vec<_>, Vec<_>) = calls.into_iter().unzip();
+    send_answers(answers, &groups, socket).inspect_err(|_| groups.iter().for_each(withdraw))
+}
+
+/// Sends each result, and before it the steps that were completed. Fails if the CLI has ended.
+fn send_answers(answers: Vec<Pending>, groups: &[Group], socket: &Socket) -> io::Result<()> {
+    let mut stream = &**socket;
     for pending in answers {
-        while !pending.wait_at_most(CHECK_INTERVAL) {
+        loop {
+            let is_done = pending.wait_at_most(CHECK_INTERVAL);
+            for tool in groups.iter().filter_map(|group| group.tool.as_ref()) {
+                let steps = std::mem::take(&mut *lock(&tool.steps));
+                steps.into_iter().try_for_each(|it| Reply::Data(it.into()).write(&mut stream))?;
+            }
+            if is_done {
+                break;
+            }
             if has_ended(socket) {
-                return Ok(());
+                return Err(io::ErrorKind::BrokenPipe.into());
             }
         }
         pending.wait().map_or_else(Reply::Failed, Reply::Done).write(&mut stream)?;
     }
     Ok(())
+}
+
+/// Ends a request whose CLI has ended. No further step begins; what was proposed stands.
+fn withdraw(group: &Group) {
+    let Some(tool) = &group.tool else { return };
+    group.is_closed.store(true, Ordering::Relaxed);
+    let kind = OperationKind::Withdraw(tool.last_call.load(Ordering::Relaxed));
+    drop(Pending::of(|done| group.link.start_operation(group.id, group.timeout, kind, done)));
 }
 
 fn unknown_call() -> Error {
@@ -67,7 +93,13 @@ fn start(call: &Call, group: &Group, socket: &Arc<Socket>, done: Callback) {
     match call {
         Call::AddMember(host, address) => group.add_member_with(*host, address, number(done)),
         Call::AddLearner(host, address) => group.add_learner_with(*host, address, number(done)),
-        Call::WaitUntilVoter(host) => group.wait_until_voter_with(*host, nothing(done)),
+        // The tools of earlier releases send no address.
+        Call::WaitUntilAt(host, address) if address.is_empty() => {
+            group.wait_until_voter_with(*host, nothing(done));
+        }
+        Call::WaitUntilAt(host, address) => {
+            group.wait_until_at(*host, address.trim(), false, nothing(done));
+        }
         Call::RemoveMember(host) => group.remove_member_with(*host, nothing(done)),
         Call::ReplaceMember(old, new, address) => {
             group.replace_member_with(*old, *new, address, nothing(done));

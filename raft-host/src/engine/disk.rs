@@ -69,11 +69,12 @@ impl Disk {
     pub(crate) fn open(
         folder: Folder,
         options: &Options,
+        address: &str,
         nonce: u64,
     ) -> Result<(Self, Stored), Failure> {
         let host = HostId(options.id);
         let (records, _) = open_group(&folder, HOST_GROUP)?;
-        let HostRecords { owner, own, refusal, others } = HostRecords::read(&records)?;
+        let HostRecords { owner, own, refusal, unnamed_at, others } = HostRecords::read(&records)?;
         let id = FolderId(folder.identity());
         let mut identities = BTreeMap::new();
         let mut founder = None;
@@ -95,6 +96,22 @@ impl Disk {
         }
         if let Some(reason) = refusal {
             return Err(Failure::OldCopy(reason));
+        }
+        // Hosts without a cluster name accept a named one. So a copy that dialed the stored
+        // addresses would be taken for a later start of this host, and the original for an old
+        // copy.
+        let given = options.members.iter().filter(|(id, _)| **id != host.0);
+        let given = given.map(|(_, address)| address.as_str()).chain([address]);
+        let mut addresses: Vec<&str> = given.filter(|it| !it.is_empty()).collect();
+        if options.cluster.is_some() {
+            let is_new = |given: &&str| unnamed_at.iter().all(|old| old != given);
+            if !unnamed_at.is_empty() && !others.is_empty() && addresses.iter().all(is_new) {
+                return Err(Failure::NamedCopy);
+            }
+            addresses.clear();
+        }
+        if unnamed_at != addresses {
+            HostRecords::write_unnamed_at(&records, &addresses)?;
         }
         let (start, epoch) = own.map_or((0, 0), |last| (last.start, last.epoch));
         let mut disk = Self {

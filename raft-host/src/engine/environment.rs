@@ -168,6 +168,11 @@ pub enum OperationKind {
         address: String,
     },
     WaitUntilVoter(u64),
+    WaitUntilAt {
+        host: u64,
+        address: String,
+        is_patient: bool,
+    },
     WaitUntilSafeToStop,
     HandOver,
     Snapshot,
@@ -177,6 +182,8 @@ pub enum OperationKind {
     SkipCommand(u64),
     /// Cancel the call with this number.
     Cancel(u64),
+    /// End the call with this number, of whatever kind, unless its command is already proposed.
+    Withdraw(u64),
     /// Open the stored snapshot, as the last step of a backup.
     OpenSnapshot(BackupSlot),
     /// Verify the stored snapshot, because a backup could not read it.

@@ -46,6 +46,8 @@ pub(crate) enum Failure {
     /// The data folder is an outdated copy: another host has seen a later state of the folder. The
     /// string is the message from that other host.
     OldCopy(String),
+    /// The cluster gets its first name and new addresses in the same start, as a test copy does.
+    NamedCopy,
     /// The restore of a backup into this folder did not finish.
     RestoreInterrupted,
     /// The recovery of a lost quorum started in this folder and did not finish.
@@ -101,7 +103,7 @@ impl fmt::Display for Failure {
                  that `persist` was given",
             ),
             Self::ForeignState => f.write_str(
-                "the state machine has the state of another member: empty its database first",
+                "the state machine has the state of another member: move its database aside first",
             ),
             Self::StateOfGroup(group) => write!(
                 f,
@@ -112,7 +114,7 @@ impl fmt::Display for Failure {
                 f,
                 "the state machine's database has applied entry {state}, which the log in this \
                  folder does not have (it ends at entry {log}). Use the folder that belongs to \
-                 this database. If that folder is lost, empty both and add the host again"
+                 this database. If that folder is lost, move both aside and add the host again"
             ),
             Self::WrongHost { owner, opener } => write!(
                 f,
@@ -120,6 +122,11 @@ impl fmt::Display for Failure {
                  folder"
             ),
             Self::OldCopy(reason) => f.write_str(reason),
+            Self::NamedCopy => f.write_str(
+                "this folder last ran without a `cluster` name, at other addresses. A copy would \
+                 stop the original hosts: restore a backup instead. If the cluster has moved, \
+                 name it in a later start",
+            ),
             Self::RestoreInterrupted => f.write_str(
                 "the restore of a backup into this folder was interrupted: stop the host, and \
                  restore the backup again",

@@ -1,5 +1,6 @@
 //! Checks a backup, and writes one from the last snapshot of a stopped host.
 
+use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::time::Duration;
 
@@ -52,6 +53,15 @@ pub fn check_backup(from: &mut dyn Read) -> Result<BackupInfo, Error> {
         time: Duration::from_micros(header.time),
         state_bytes,
     })
+}
+
+/// For the CLI: the group of a backup, and the hosts that it had, each with whether it was a
+/// permanent learner. Reads only the start of the backup.
+#[doc(hidden)]
+pub fn backup_members(from: &mut dyn Read) -> Option<(u64, BTreeMap<u64, bool>)> {
+    let Opened { header, state, .. } = Unread::new(from).ok()?.open().ok()?;
+    let staying = state.members.iter().filter(|it| it.leaving.is_none());
+    Some((header.group.0, staying.map(|it| (it.host.0, it.never_votes)).collect()))
 }
 
 /// For the CLI: whether the group has a snapshot that [`backup_stored_snapshot`] can write.

@@ -8,8 +8,9 @@ use raftcore::Storage;
 use raftcore_log::Folder;
 
 pub use crate::engine::cure_if_undecodable;
+use crate::engine::failure::Failure;
 use crate::engine::replay_file::{CRASHES_TO_BLAME, Span, Suspect, read_suspects};
-use crate::engine::{Failed, GroupRecords, HOST_GROUP, HostRecords, Repairs};
+use crate::engine::{Failed, GroupRecords, HOST_GROUP, HostRecords, Repairs, Unfinished};
 use crate::types::error::Error;
 
 /// Returns the id of the host that the folder belongs to. If the folder was refused as an outdated
@@ -21,6 +22,15 @@ pub fn owner(folder: &Folder) -> Result<(Option<u64>, Option<String>), Error> {
     let Ok(storage) = folder.group(HOST_GROUP.0) else { return Ok((None, None)) };
     let HostRecords { owner, refusal, .. } = HostRecords::read(&storage)?;
     Ok((owner.map(|owner| owner.0), refusal))
+}
+
+/// If a quorum recovery of this data folder is unfinished, returns why its host cannot start.
+///
+/// # Errors
+/// Fails if the log cannot be read.
+pub fn unfinished_recovery(folder: &Folder) -> Result<Option<String>, Error> {
+    let Ok(storage) = folder.group(HOST_GROUP.0) else { return Ok(None) };
+    Ok(Unfinished::read(&storage)?.map(|_| Failure::RecoveryInterrupted.to_string()))
 }
 
 /// Returns the member number (Raft node id) that this data folder has stored for `group`, or `None`

@@ -8,7 +8,7 @@ use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
 use crate::engine::buffers::KEPT_ITEMS;
-use crate::engine::{Ask, Operation, OperationKind, Request};
+use crate::engine::{Ask, CommandKind, Operation, OperationKind, Request};
 use crate::types::error::{Answer, Error, ErrorKind, number_answer};
 use crate::types::lock;
 
@@ -31,6 +31,11 @@ pub fn number_of(start: impl FnOnce()) -> u64 {
     LAST_CALL.set(0);
     start();
     LAST_CALL.take()
+}
+
+/// The number of the last cancellable call that this thread started.
+pub(crate) fn last_call() -> u64 {
+    LAST_CALL.get()
 }
 
 /// Runs `start`. Any host call made inside `start` has its callback marked as internal. An internal
@@ -96,7 +101,11 @@ enum Kind {
 
 impl Call {
     const fn kind(&self) -> Kind {
+        use CommandKind::{AddMember, RemoveMember};
         match self {
+            Self::Request(Request { what: Ask::Propose(AddMember | RemoveMember, _), .. }) => {
+                Kind::Other
+            }
             Self::Request(Request { what: Ask::Propose(..), .. })
             | Self::Operation(Operation { kind: OperationKind::ProposeOnce { .. }, .. }) => {
                 Kind::Write

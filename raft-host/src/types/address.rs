@@ -81,6 +81,11 @@ impl<'a> Address<'a> {
         self.port == other.port && (is_same_ip || self.name().eq_ignore_ascii_case(other.name()))
     }
 
+    /// As [`is_same`](Self::is_same), for two texts. An invalid address equals no other.
+    pub(crate) fn are_same(one: &str, other: &str) -> bool {
+        matches!((Address::parse(one), Address::parse(other)), (Ok(a), Ok(b)) if a.is_same(&b))
+    }
+
     fn name(&self) -> &str {
         self.host.trim_end_matches('.')
     }

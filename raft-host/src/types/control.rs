@@ -103,7 +103,8 @@ pub enum Call {
     Status,
     AddMember(u64, String),
     AddLearner(u64, String),
-    WaitUntilVoter(u64),
+    /// A host of an earlier release ignores the address, and waits until the host votes.
+    WaitUntilAt(u64, String),
     RemoveMember(u64),
     ReplaceMember(u64, u64, String),
     TransferLeadership(u64),
@@ -140,7 +141,7 @@ impl Request {
             Call::Status => (0, 0, 0, ""),
             Call::AddMember(host, address) => (1, *host, 0, &**address),
             Call::AddLearner(host, address) => (2, *host, 0, &**address),
-            Call::WaitUntilVoter(host) => (3, *host, 0, ""),
+            Call::WaitUntilAt(host, address) => (3, *host, 0, &**address),
             Call::RemoveMember(host) => (4, *host, 0, ""),
             Call::ReplaceMember(old, new, address) => (5, *old, *new, &**address),
             Call::TransferLeadership(host) => (6, *host, 0, ""),
@@ -176,7 +177,7 @@ impl Request {
             0 => Call::Status,
             1 => Call::AddMember(first, text),
             2 => Call::AddLearner(first, text),
-            3 => Call::WaitUntilVoter(first),
+            3 => Call::WaitUntilAt(first, text),
             4 => Call::RemoveMember(first),
             5 => Call::ReplaceMember(first, second, text),
             6 => Call::TransferLeadership(first),
@@ -199,7 +200,7 @@ impl Request {
 /// A message from the host to the CLI.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Reply {
-    /// A chunk of a backup.
+    /// A chunk of a backup, or a sentence about a completed step of a replacement.
     Data(Vec<u8>),
     /// The result of a call, as JSON.
     Done(Vec<u8>),

@@ -169,6 +169,11 @@ impl Options {
         self.listen.as_ref().or(self.members.get(&self.id)).map(String::as_str)
     }
 
+    /// Whether this host is a founder of a group with these initial members.
+    pub(crate) fn founds(&self, members: &BTreeMap<u64, String>) -> bool {
+        members.contains_key(&self.id) && self.first_start != FirstStart::Join
+    }
+
     pub(crate) const fn is_network_allowed(&self) -> bool {
         self.tls.is_some() || self.allow_unencrypted_network
     }

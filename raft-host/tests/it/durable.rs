@@ -159,12 +159,12 @@ fn the_database_of_another_group_is_refused() {
 fn a_database_is_refused_if_it_is_another_members_or_predates_a_data_folder_wipe() {
     let (mut cluster, [first, second, _]) = founded(|_| {});
     let error = open(&mut cluster, 2, Durable::on(&first)).unwrap_err();
-    assert!(error.reason.contains("empty its database first"), "{error}");
+    assert!(error.reason.contains("move its database aside"), "{error}");
     cluster.wipe(2);
     cluster.group(1).add_member(2, &cluster.addresses[&2]).unwrap();
     match open(&mut cluster, 2, Durable::on(&second)) {
-        Ok(()) => cluster.wait_until_told(2, "empty its database first"),
-        Err(error) => assert!(error.reason.contains("empty its database first"), "{error}"),
+        Ok(()) => cluster.wait_until_told(2, "move its database aside"),
+        Err(error) => assert!(error.reason.contains("move its database aside"), "{error}"),
     }
     open(&mut cluster, 2, Durable::on(&Database::default())).unwrap();
     assert_eq!(cluster.list(2), "a");
@@ -244,7 +244,7 @@ fn restoring_a_backup_fills_the_empty_database_of_each_state_machine() {
     let mut new = Cluster::new(&[1, 2]);
     new.restore(&backup[..]).unwrap();
     let error = open(&mut new, 1, Durable::on(&old_database)).unwrap_err();
-    assert!(error.reason.contains("empty its database first"), "{error}");
+    assert!(error.reason.contains("move its database aside"), "{error}");
     let databases = [Database::default(), Database::default()];
     (1..).zip(&databases).for_each(|(host, it)| open(&mut new, host, Durable::on(it)).unwrap());
     new.wait_for_voters(2, &[1, 2]);

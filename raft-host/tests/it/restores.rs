@@ -301,7 +301,12 @@ fn failed_or_crashed_restore_of_several_backups_restores_none_of_the_groups() {
     let (new, crashed) = (Cluster::new(&[1]), Cluster::new(&[1]));
     let (path, copied) = (new.path(1), crashed.path(1));
     let restore = |mut second: &mut dyn Read, path: &Path| {
-        restore_backups(&mut [&mut &first[..], &mut second, &mut &third[..]], path, (1, &alone()))
+        restore_backups(
+            &mut [&mut &first[..], &mut second, &mut &third[..]],
+            path,
+            (1, &alone()),
+            &[],
+        )
     };
     restore(&mut second[..second.len() - 1].chain(Crash(&path, &copied)), &path).unwrap_err();
     assert!(!path.exists());

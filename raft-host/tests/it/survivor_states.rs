@@ -41,7 +41,25 @@ impl Engines {
     }
 
     fn recover(&self, host: u64, reports: &str) -> Result<RecoveryPlan, Error> {
-        recover_survivor_on(&self.survivor(host)?, &[reports], Some(&mut random_and_time))
+        recover_survivor_on(&self.survivor(host)?, &[reports], &[], Some(&mut random_and_time))
+    }
+
+    fn recover_group(&self, host: u64, reports: &str, group: u64) -> Result<RecoveryPlan, Error> {
+        recover_survivor_on(&self.survivor(host)?, &[reports], &[group], Some(&mut random_and_time))
+    }
+
+    /// Replaces a host's folder with its subfolder `copy`.
+    fn put_back(&mut self, host: u64, copy: &str) {
+        let from = subfolder(Arc::new(self.disks[&host].clone()), copy).unwrap();
+        let to = SimDisk::new(5);
+        for name in from.list().unwrap() {
+            let file = from.open(&name).unwrap();
+            let mut bytes = vec![0; file.bytes().unwrap() as usize];
+            file.read(0, &mut bytes).unwrap();
+            let file = to.create(&name).unwrap();
+            file.write(0, &bytes).and_then(|()| file.sync()).unwrap();
+        }
+        self.disks.insert(host, to);
     }
 
     /// Stops all hosts at once. The hosts that are not in `survivors` lose their disks, and all
@@ -125,7 +143,7 @@ fn a_damaged_member_does_not_count_towards_a_quorum() {
     engines.disks[&2].flip_bit(&snapshot, 9, 1);
     let [one, two, three] = [1, 2, 3].map(|host| engines.report(host));
     let plan = |host, reports: &[&str]| {
-        actions(&RecoveryPlan::of(&engines.survivor(host).unwrap(), reports).unwrap())
+        actions(&RecoveryPlan::of(&engines.survivor(host).unwrap(), reports, &[]).unwrap())
     };
     assert_eq!(plan(1, &[&two]), [Continue]);
     assert_eq!(
@@ -193,7 +211,8 @@ fn recovery_plan_also_re_adds_a_lost_host_to_groups_that_kept_their_quorum() {
     let snapshot = engines.save(2);
     engines.lose_all_but(&[1, 2]);
     let rejoining = |engines: &Engines| {
-        let plan = RecoveryPlan::of(&engines.survivor(1).unwrap(), &[&engines.report(2)]).unwrap();
+        let plan =
+            RecoveryPlan::of(&engines.survivor(1).unwrap(), &[&engines.report(2)], &[]).unwrap();
         plan.rejoining.iter().map(|it| (it.group, it.host)).collect::<Vec<_>>()
     };
     assert_eq!(
@@ -275,19 +294,78 @@ fn a_recovery_can_be_redone_from_the_safety_copy_that_it_made() {
     assert!(
         engines.recover(1, &reports).unwrap_err().reason.contains("with its subfolder set-aside-1")
     );
-    let (from, to) =
-        (subfolder(Arc::new(engines.disks[&1].clone()), &copy).unwrap(), SimDisk::new(5));
-    for name in from.list().unwrap() {
-        let file = from.open(&name).unwrap();
-        let mut bytes = vec![0; file.bytes().unwrap() as usize];
-        file.read(0, &mut bytes).unwrap();
-        let file = to.create(&name).unwrap();
-        file.write(0, &bytes).and_then(|()| file.sync()).unwrap();
-    }
-    engines.disks.insert(1, to);
+    engines.put_back(1, &copy);
     assert!(!starts(&engines, 1));
     assert_eq!(actions(&engines.recover(1, &reports).unwrap()), [Continue, Leave]);
     engines.assert_works_alone(1, "a");
+}
+
+#[test]
+fn a_complete_recovery_can_be_redone_if_the_chosen_survivor_is_damaged_before_it_starts() {
+    let (mut engines, snapshot) = two_of_four();
+    let one = engines.report(1);
+    let reports = one.clone() + &engines.report(2);
+    let [first, second] = [1, 2].map(|host| engines.recover(host, &reports).unwrap());
+    assert_eq!(actions(&second), [Continue, Continue]);
+    engines.disks[&2].flip_bit(&snapshot, 9, 1);
+
+    let reports = one + &engines.report(2);
+    engines.put_back(1, &first.set_aside.unwrap());
+    assert_eq!(actions(&engines.recover(1, &reports).unwrap()), [Continue, Leave]);
+    assert_eq!(actions(&engines.recover(2, &reports).unwrap()), [Leave]);
+    assert!(engines.recover(2, &reports).unwrap().is_repetition);
+    engines.start(2);
+    let write = engines.ask_in(2, 2, Ask::Propose(CommandKind::Plain, "c".into()));
+    engines.wait(write).unwrap();
+    engines.assert_works_alone(1, "a");
+}
+
+#[test]
+fn groups_are_recovered_one_by_one_from_the_same_reports() {
+    let (mut engines, _) = two_of_four();
+    let reports = engines.report(1) + &engines.report(2);
+    let error = engines.recover_group(1, &reports, 3).unwrap_err();
+    assert!(error.reason.contains("no survivor is a member of group 3"), "{error}");
+    for group in [2, 1] {
+        for (host, action) in [(1, Leave), (2, Continue)] {
+            let other = format!("group {} ", 3 - group);
+            let line = |it: String| it.lines().find(|it| it.starts_with(&other)).map(str::to_owned);
+            let before = line(engines.report(host));
+            let plan = engines.recover_group(host, &reports, group).unwrap();
+            assert_eq!((actions(&plan), plan.is_repetition), (vec![action], false));
+            assert_eq!(line(engines.report(host)), before);
+            assert!(engines.recover_group(host, &reports, group).unwrap().is_repetition);
+        }
+    }
+    engines.assert_works_alone(2, "a b");
+}
+
+#[test]
+fn a_recovery_of_one_group_can_be_repeated_widened_and_redone() {
+    let (mut engines, snapshot) = two_of_four();
+    let reports = engines.report(1) + &engines.report(2);
+    engines.recover_group(2, &reports, 1).unwrap();
+    assert_eq!(engines.recover(2, &reports).unwrap().steps[0].group, 2);
+    assert!(engines.recover_group(2, &reports, 1).unwrap().is_repetition);
+
+    engines.disks[&2].flip_bit(&snapshot, 9, 1);
+    let reports = engines.report(1) + &engines.report(2);
+    assert!(engines.recover_group(2, &reports, 2).unwrap().is_repetition);
+    assert_eq!(actions(&engines.recover_group(2, &reports, 1).unwrap()), [Leave]);
+    assert_eq!(actions(&engines.recover(1, &reports).unwrap()), [Continue, Leave]);
+    engines.start(2);
+    engines.assert_works_alone(1, "a");
+}
+
+#[test]
+fn two_histories_of_one_group_do_not_block_the_recovery_of_another() {
+    let (mut engines, _) = two_of_four();
+    engines.recover_group(1, &engines.report(1), 2).unwrap();
+    let reports = engines.report(1) + &engines.report(2);
+    let error = engines.recover(2, &reports).unwrap_err();
+    assert!(error.reason.contains("different histories of group 2"), "{error}");
+    assert_eq!(actions(&engines.recover_group(2, &reports, 1).unwrap()), [Continue]);
+    engines.assert_works_alone(2, "a b");
 }
 
 #[test]
@@ -502,7 +580,12 @@ fn recovery_can_run_again_after_the_operator_deletes_a_damaged_snapshot() {
         let recover = |engines: &Engines| {
             let report = engines.report(2);
             let reports = if has_report { &[&report[..]][..] } else { &[] };
-            recover_survivor_on(&engines.survivor(2).unwrap(), reports, Some(&mut random_and_time))
+            recover_survivor_on(
+                &engines.survivor(2).unwrap(),
+                reports,
+                &[],
+                Some(&mut random_and_time),
+            )
         };
         assert_eq!(actions(&recover(&engines).unwrap()), [LeaveOut, Continue]);
         engines.disks[&2].remove(&snapshot).unwrap();
@@ -538,7 +621,8 @@ fn recovery_skips_a_group_that_the_survivor_has_not_finished_rejoining() {
     engines.wait(call).unwrap();
     engines.run_until(|engines| engines.status(3).stopped.is_some());
     engines.stop(3);
-    let plan = |engines: &Engines| RecoveryPlan::of(&engines.survivor(3).unwrap(), &[]).unwrap();
+    let plan =
+        |engines: &Engines| RecoveryPlan::of(&engines.survivor(3).unwrap(), &[], &[]).unwrap();
     assert_eq!(actions(&plan(&engines)), []);
 
     engines.controls.remove(&3);

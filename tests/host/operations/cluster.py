@@ -90,12 +90,17 @@ class Ledger(Case):
     def members(self) -> list[str]:
         return [f"{host}={self.addresses[host]}" for host in self.founders]
 
-    def start(self, *hosts: int, program: str = "old", first_start: str = "auto") -> None:
+    def start(
+        self, *hosts: int, program: str = "old", first_start: str = "auto", **settings: str
+    ) -> None:
+        """Starts hosts. A setting such as `cluster` becomes the variable `LEDGER_CLUSTER`."""
+        settings["first_start"] = first_start
+        env = {f"LEDGER_{name.upper()}": value for name, value in settings.items()}
         for host in hosts:
             members = ",".join(self.members())
             tls, clients = self.folder / f"tls-{host}", f"127.0.0.1:{8100 + host}"
             command = (LEDGER, host, self.data(host), tls, clients, members, program)
-            self.cluster.start(host, *command, env={"LEDGER_FIRST_START": first_start})
+            self.cluster.start(host, *command, env=env)
 
     def destroy(self, *hosts: int) -> None:
         """Kills hosts, and removes their data folders."""

@@ -6,8 +6,11 @@
 //! A client sends the lines `add KEY`, `fail` or `list`, and gets one response line for each. The
 //! service has no administrative calls: operators must use the `raftcore` tool. The service closes
 //! the host when its standard input ends. The environment variable `LEDGER_FIRST_START` may be
-//! `found` (create a new cluster) or `join`.
+//! `found` (create a new cluster) or `join`, and `LEDGER_CLUSTER` and `LEDGER_LISTEN` set those
+//! options. `LEDGER_GROUPS` lists the groups to open with their founders, as in `1=1,2,3 2=1,4`. A
+//! line for another group than 1 begins with `in GROUP`.
 
+use std::collections::BTreeMap;
 use std::error::Error;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -15,7 +18,9 @@ use std::path::Path;
 use std::time::Duration;
 use std::{env, thread};
 
-use raftcore_host::{ApplyError, At, FirstStart, Group, Host, Options, StateMachine, Tls};
+use raftcore_host::{
+    ApplyError, At, FirstStart, Group, Host, NewGroup, Options, StateMachine, Tls,
+};
 
 /// The simulated releases of the service.
 #[derive(Clone, Copy, PartialEq)]
@@ -91,9 +96,13 @@ impl StateMachine for Ledger {
 
 /// Answers each client line with `ok APPLIED RESULT`, or with an error's kind and message.
 /// `APPLIED` is at least the log index of the command's entry.
-fn serve(group: &Group, mut client: &TcpStream) -> io::Result<()> {
+fn serve(groups: &BTreeMap<u64, Group>, mut client: &TcpStream) -> io::Result<()> {
     for line in BufReader::new(client).lines() {
-        let result = match &*line? {
+        let line = line?;
+        let chosen = line.strip_prefix("in ").and_then(|rest| rest.split_once(' '));
+        let (group, line) = chosen.unwrap_or(("1", &line));
+        let group = &groups[&group.parse().map_err(io::Error::other)?];
+        let result = match line {
             "list" => group.read(""),
             // Use a request id, because the tests retry this command until it is in the log.
             "fail" => group.propose_once("fail", "fail"),
@@ -124,6 +133,8 @@ fn options(id: u64, members: &str, tls: &Path) -> Result<Options, Box<dyn Error>
         Ok("join") => FirstStart::Join,
         _ => FirstStart::Auto,
     };
+    options.cluster = env::var("LEDGER_CLUSTER").ok();
+    options.listen = env::var("LEDGER_LISTEN").ok();
     options.timeout = Duration::from_secs(3);
     // Snapshot often, so that restarts and new members use snapshots.
     options.snapshot_entries = 100;
@@ -144,13 +155,25 @@ fn run() -> Result<(), Box<dyn Error>> {
         "drifting" => Program::Drifting,
         _ => return Err("PROGRAM must be old, new, tolerant or drifting".into()),
     };
-    let host = Host::open(folder, &options(id.parse()?, members, tls.as_ref())?)?;
-    let group = host.group(1, Box::new(Ledger { program, version: 1, entries: String::new() }))?;
+    let options = options(id.parse()?, members, tls.as_ref())?;
+    let host = Host::open(folder, &options)?;
+    let mut groups = BTreeMap::new();
+    for word in env::var("LEDGER_GROUPS").as_deref().unwrap_or("1=").split(' ') {
+        let (id, founders) = word.split_once('=').ok_or("a group is ID=FOUNDERS")?;
+        let machine = Ledger { program, version: 1, entries: String::new() };
+        let mut new = NewGroup::new(id.parse()?, Box::new(machine));
+        if !founders.is_empty() {
+            let is_founder = |host: &u64| founders.split(',').any(|it| it == host.to_string());
+            new = new
+                .with_members(options.members.clone().into_iter().filter(|it| is_founder(&it.0)));
+        }
+        groups.extend(host.groups([new])?.into_iter().map(|group| (group.id(), group)));
+    }
     let listener = TcpListener::bind(clients)?;
     thread::spawn(move || {
         for client in listener.incoming().flatten() {
-            let group = group.clone();
-            thread::spawn(move || serve(&group, &client));
+            let groups = groups.clone();
+            thread::spawn(move || serve(&groups, &client));
         }
     });
     io::copy(&mut io::stdin(), &mut io::sink())?;

@@ -1,6 +1,7 @@
 //! The `recover` commands, which restore a lost quorum when the surviving hosts are on different
 //! machines.
 
+mod given_up;
 mod next;
 mod reports;
 
@@ -13,11 +14,14 @@ use serde_json::{Value, json};
 use crate::arguments::Arguments;
 use crate::failure::{Failure, Result};
 use crate::output::{Output, cell, named, table};
+use crate::shell;
+use crate::stopped::Stopped;
 use crate::target::Target;
 use crate::terminal::{Progress, confirm};
 
 pub(crate) fn inspect(arguments: &Arguments<'_>) -> Result<Output> {
-    let folder = Target::stopped(&arguments.folder())?.read_survivor()?;
+    let stopped = Target::stopped(&arguments.folder())?;
+    let folder = Stopped::new(stopped.path, arguments.groups()).read_survivor()?;
     let _progress = Progress::start("reading the snapshots", 0);
     let report = inspect_survivor_on(&folder)?;
     Ok(Output::new(json!({ "report": report })).lines(report.lines().map(str::to_owned)))
@@ -30,7 +34,9 @@ pub(crate) fn carry_out(arguments: &Arguments<'_>) -> Result<Output> {
     let given: Vec<&str> = given.iter().map(String::as_str).collect();
     let folder = stopped.read_survivor()?;
     let progress = Progress::start("reading the snapshots", 0);
-    let mut plan = RecoveryPlan::of(&folder, &given).map_err(|it| with_path(&it.reason, &paths))?;
+    let chosen = arguments.groups();
+    let plan = RecoveryPlan::of(&folder, &given, &chosen);
+    let mut plan = plan.map_err(|it| with_path(&it.reason, &paths))?;
     drop((folder, progress));
     // The data folder could change while the user reads the confirmation prompt. To detect that,
     // also pass `own_report`, which describes the folder as it was before the prompt. The recovery
@@ -38,19 +44,25 @@ pub(crate) fn carry_out(arguments: &Arguments<'_>) -> Result<Output> {
     let own = plan.own_report.clone();
     let reports = [&given[..], &[&own]].concat();
     let hosts = reporting_hosts(&reports)?;
+    let files: String = paths.iter().map(|path| format!(" {}", shell::path(path))).collect();
     if plan.has_changes {
-        if let Err(failure) = confirm(arguments, &warning(&plan, &stopped.path, &hosts)) {
+        let mut lines = warning(&plan, &stopped.path, &hosts);
+        let command = format!("raftcore recover continue {}{files}", shell::path(&stopped.path));
+        lines.extend(given_up::warnings(&plan, &command));
+        if let Err(failure) = confirm(arguments, &lines) {
             return Ok(output(&plan, &stopped.path).failing(Some(failure)));
         }
         let _progress = Progress::start("recovering", 0);
-        plan = recover_survivor_on(&open_survivor(stopped.for_writing()?)?, &reports, None)?;
+        plan =
+            recover_survivor_on(&open_survivor(stopped.for_writing()?)?, &reports, &chosen, None)?;
     }
     let own_host = reporting_hosts(&[&own])?;
     let own_place = hosts.iter().position(|host| own_host.contains(host));
     let others = hosts.iter().enumerate().filter(|(place, _)| Some(*place) != own_place);
     let others: Vec<String> = others.map(|(_, host)| host_name(*host)).collect();
     let has_all = reporting_hosts(&given)? == hosts && !paths.contains(&"-".into());
-    let next = next::steps(&plan, &stopped.path, &others, has_all.then_some(&paths));
+    let files = if has_all { files } else { " ALL_REPORTS".to_owned() };
+    let next = next::steps(&plan, &stopped.path, &others, &(files + &shell::groups(&chosen)));
     let failure = (!plan.damaged.is_empty()).then(|| {
         Failure::failed(format!(
             "no survivor has an intact copy of {}",
@@ -67,13 +79,10 @@ fn groups_with(plan: &RecoveryPlan, action: RecoveryAction) -> Vec<u64> {
 fn outcome(plan: &RecoveryPlan, folder: &Path, next: Vec<String>) -> Vec<String> {
     let mut lines = plan.remarks.clone();
     if !plan.has_changes && !plan.is_repetition && plan.rejoining.is_empty() {
-        let is_whole = groups_with(plan, RecoveryAction::LeaveOut).is_empty();
-        let which = if is_whole { "No group" } else { "No other group" };
-        if groups_with(plan, RecoveryAction::Keep).is_empty() && !is_whole {
-            lines.push("Nothing was changed.".to_owned());
-        } else {
-            lines.push(format!("{which} of this folder has lost its quorum. Start the host."));
-        }
+        lines.push(match &groups_with(plan, RecoveryAction::Keep)[..] {
+            [] => "Nothing was changed.".to_owned(),
+            kept => format!("The quorum of {} is intact. Start the host.", named("group", kept)),
+        });
         return lines;
     }
     if plan.is_repetition {
@@ -81,7 +90,9 @@ fn outcome(plan: &RecoveryPlan, folder: &Path, next: Vec<String>) -> Vec<String>
     }
     let [continued, left] = [RecoveryAction::Continue, RecoveryAction::Leave]
         .map(|action| named("group", &groups_with(plan, action)));
-    lines.push(format!("This host is now the only member of {continued}."));
+    if !groups_with(plan, RecoveryAction::Continue).is_empty() {
+        lines.push(format!("This host is now the only member of {continued}."));
+    }
     if !groups_with(plan, RecoveryAction::Leave).is_empty() {
         lines.push(format!("This host has deleted its copy of {left}."));
     }
@@ -100,7 +111,9 @@ fn with_path(reason: &str, paths: &[PathBuf]) -> Failure {
         let flaw = reason.strip_prefix(&format!("report {number} "))?;
         Some(Failure::at(path, format!("this report {flaw}")))
     });
-    named.unwrap_or_else(|| Failure::failed(reason))
+    let hint =
+        if reason.contains("histories") { ". Or choose other groups with --group" } else { "" };
+    named.unwrap_or_else(|| Failure::failed(format!("{reason}{hint}")))
 }
 
 fn output(plan: &RecoveryPlan, folder: &Path) -> Output {

@@ -2,63 +2,41 @@
 //! commands.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use raftcore_host::{RecoveryAction, RecoveryPlan, Rejoining};
 
 use crate::output::named;
-
-/// The CLI suggests `members add` commands with a `--group` list. It omits the list if the command
-/// applies to all groups and there are more than this many.
-const MAX_LISTED_GROUPS: usize = 20;
-
-/// Quotes a word for the shell.
-fn quoted(word: &str) -> String {
-    let is_plain = |it: char| it.is_ascii_alphanumeric() || "/._-:@+=,".contains(it);
-    if word.chars().all(is_plain) {
-        return word.to_owned();
-    }
-    format!("'{}'", word.replace('\'', r"'\''"))
-}
-
-fn quoted_path(path: &Path) -> String {
-    quoted(&path.to_string_lossy())
-}
+use crate::shell;
 
 /// The `members add` commands that the operator runs on this host to add the other hosts.
 pub(super) fn additions(plan: &RecoveryPlan, folder: &Path) -> Vec<String> {
-    let mut hosts: BTreeMap<_, Vec<String>> = BTreeMap::new();
+    let left = super::groups_with(plan, RecoveryAction::Leave);
+    let mut commands: BTreeMap<_, Vec<u64>> = BTreeMap::new();
     for Rejoining { group, host, address, is_learner, .. } in &plan.rejoining {
-        hosts.entry((host, address, *is_learner)).or_default().push(group.to_string());
+        if left.binary_search(group).is_err() {
+            let address = address.as_deref().unwrap_or_default();
+            commands.entry(((*host, address), *is_learner)).or_default().push(*group);
+        }
     }
-    let command =
-        |((host, address, is_learner), groups): ((_, &Option<String>, _), Vec<String>)| {
-            let address = address.as_deref().map_or_else(|| "ADDRESS".to_owned(), quoted);
-            let are_all = groups.len() > MAX_LISTED_GROUPS && groups.len() == plan.steps.len();
-            let groups =
-                if are_all { String::new() } else { format!(" --group {}", groups.join(",")) };
-            let role = if is_learner { "--learner" } else { "--wait" };
-            format!("raftcore members add {} {host} {address}{groups} {role}", quoted_path(folder))
-        };
-    hosts.into_iter().map(command).collect()
+    let add = |((at, is_learner), ids): (_, Vec<_>)| {
+        shell::add(folder, at, is_learner, &shell::groups(&ids))
+    };
+    commands.into_iter().map(add).collect()
 }
 
 /// Returns the operator's next steps as numbered lines. `others` names the other surviving hosts.
-/// `reports` holds the paths of the report files, or `None` if those files do not include every
-/// survivor's report.
+/// `arguments` holds the reports and the groups for their `recover continue`.
 pub(super) fn steps(
     plan: &RecoveryPlan,
     folder: &Path,
     others: &[String],
-    reports: Option<&[PathBuf]>,
+    arguments: &str,
 ) -> Vec<String> {
     let mut steps: Vec<(String, Vec<String>)> = Vec::new();
     if !others.is_empty() {
-        let files = |paths: &[PathBuf]| paths.iter().map(|it| quoted_path(it)).collect::<Vec<_>>();
-        let files =
-            reports.map_or_else(|| "ALL_REPORTS".to_owned(), |paths| files(paths).join(" "));
         let text = format!("If not done yet, run this on {}, with its folder:", others.join(", "));
-        steps.push((text, vec![format!("raftcore recover continue FOLDER {files}")]));
+        steps.push((text, vec![format!("raftcore recover continue FOLDER{arguments}")]));
     }
     let mut left: BTreeMap<Option<u64>, Vec<u64>> = BTreeMap::new();
     for step in plan.steps.iter().filter(|step| step.action == RecoveryAction::Leave) {
@@ -71,8 +49,8 @@ pub(super) fn steps(
             vec![],
         ));
     }
-    let start = "Start the survivors. Start lost hosts on empty folders, with the option \
-                 `first_start` set to join.";
+    let start = "Start the survivors. Move any folder of a lost host aside, and start that host \
+                 with the option `first_start` set to join.";
     steps.push((start.to_owned(), vec![]));
     let additions = additions(plan, folder);
     if !additions.is_empty() {
@@ -91,7 +69,7 @@ pub(super) fn steps(
     if let Some(copy) = &plan.set_aside {
         let text = "When all hosts are members again and no data is missing, delete the copy of \
                     the original folder:";
-        steps.push((text.to_owned(), vec![format!("rm -r {}", quoted_path(&folder.join(copy)))]));
+        steps.push((text.to_owned(), vec![format!("rm -r {}", shell::path(&folder.join(copy)))]));
     }
     let lines = (1..).zip(steps).flat_map(|(number, (text, commands))| {
         let commands = commands.into_iter().map(|command| format!("     {command}"));

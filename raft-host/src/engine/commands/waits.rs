@@ -25,8 +25,8 @@ impl Waits {
         self.0.is_empty()
     }
 
-    pub(crate) fn any(&self, is_wanted: impl Fn(Until) -> bool) -> bool {
-        self.iter().any(|wait| is_wanted(wait.until))
+    pub(crate) fn any(&self, is_wanted: impl Fn(&Until) -> bool) -> bool {
+        self.iter().any(|wait| is_wanted(&wait.until))
     }
 
     /// Completes each call for which `answer` returns a result.

@@ -19,6 +19,7 @@ pub(crate) const HOST_GROUP: GroupId = GroupId(0);
 const OWN_INCARNATION: u64 = 0;
 const OWN_ID: u64 = 1 << 63;
 const REFUSAL: u64 = OWN_ID + 1;
+const UNNAMED_AT: u64 = OWN_ID + 2;
 pub(super) const UNFINISHED_RECOVERY: u64 = OWN_ID + 20;
 pub(super) const LAST_RECOVERY: u64 = OWN_ID + 21;
 
@@ -80,6 +81,8 @@ pub(crate) struct HostRecords {
     pub(crate) own: Option<Incarnation>,
     /// The reason that another host gave when it refused this data folder as an outdated copy.
     pub(crate) refusal: Option<String>,
+    /// The addresses in the options at the last start, if the cluster had no name then.
+    pub(crate) unnamed_at: Vec<String>,
     /// For each other host: the latest known `Incarnation` (run of its process) on each data folder
     /// that the host has used. The most recently seen incarnation comes first.
     pub(crate) others: BTreeMap<HostId, Vec<Incarnation>>,
@@ -94,6 +97,7 @@ impl HostRecords {
                 OWN_INCARNATION => records.own = Incarnation::take(&mut from),
                 OWN_ID => records.owner = from.u64().map(HostId),
                 REFUSAL => records.refusal = from.text(),
+                UNNAMED_AT => records.unnamed_at = std::iter::from_fn(|| from.text()).collect(),
                 host if HostId(host).is_valid() => {
                     let known = std::iter::from_fn(|| Incarnation::take(&mut from));
                     records.others.insert(HostId(host), known.collect());
@@ -120,6 +124,12 @@ impl HostRecords {
         let mut record = Vec::with_capacity(size_of_val(known));
         known.iter().for_each(|incarnation| incarnation.put(&mut record));
         storage.write_records(&[(host.0, &record)])
+    }
+
+    pub(crate) fn write_unnamed_at(storage: &GroupStorage, all: &[&str]) -> Result<(), Error> {
+        let mut record = Vec::new();
+        all.iter().for_each(|address| record.put_bytes(address.as_bytes()));
+        storage.write_records(&[(UNNAMED_AT, &record)])
     }
 
     pub(crate) fn write_refusal(storage: &GroupStorage, reason: &str) -> Result<(), Error> {

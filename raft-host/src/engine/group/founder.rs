@@ -103,6 +103,9 @@ impl Founder {
         pending_member: &mut PendingMember,
         context: &mut Context,
     ) -> Option<Admission> {
+        // A founder that has lost its disk must be added like a new host.
+        context.peers.is_joining |=
+            context.peers.local.groups.is_empty() && self.final_objection(pending_member).is_some();
         self.ask(pending_member, context);
         let missing = self.missing(context);
         if missing != self.reported_missing && !missing.is_empty() {

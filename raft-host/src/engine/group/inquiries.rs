@@ -11,7 +11,7 @@ use crate::engine::formats::command::Kind;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::formats::repairs::Repairs;
 use crate::engine::formats::report::Report;
-use crate::engine::ids::{Caller, Endpoint, GroupTag};
+use crate::engine::ids::{CallId, Caller, Endpoint, GroupTag};
 use crate::engine::rules::inquiries::{Inquiry, Next, Purpose, not_accepted};
 use crate::types::error::{Answer, Error};
 
@@ -99,6 +99,19 @@ impl Group {
     pub(crate) fn fail_inquiries(&mut self, reason: &str, context: &mut Context) {
         for inquiry in self.inquiries.drain(..) {
             context.out.answer(inquiry.caller, Err(Error::stopped(reason)));
+        }
+    }
+
+    /// Ends a call, unless its command is already proposed.
+    pub(crate) fn withdraw(&mut self, call: CallId, Context { out, .. }: &mut Context) {
+        let withdrawn = || Error::not_accepted("the call was withdrawn");
+        for inquiry in self.inquiries.extract_if(.., |it| it.caller == Some(call)) {
+            out.answer(inquiry.caller, Err(withdrawn()));
+        }
+        let error = |caller| (caller == Some(call)).then(withdrawn);
+        if let Ok(calls) = self.phase.calls() {
+            calls.proposals.refuse_queued(out, |it| error(it.caller));
+            calls.waits.finish(out, |it| error(it.caller).map(Err));
         }
     }
 

@@ -20,7 +20,6 @@ use crate::engine::ids::{Caller, GroupId};
 use crate::engine::jobs::Work;
 use crate::engine::machine::{Machine, Task, Versions};
 use crate::engine::rules::waits::{Until, Wait};
-use crate::types::options::FirstStart;
 use crate::types::state_machine::StateMachine;
 
 pub(super) struct Opening {
@@ -121,12 +120,11 @@ impl Group {
         }
         let options = &context.settings.options;
         let members = members.as_ref().unwrap_or(&options.members);
-        let is_founder =
-            members.contains_key(&options.id) && options.first_start != FirstStart::Join;
-        if !pending_member.records.may_found() || !is_founder {
+        if !pending_member.records.may_found() || !options.founds(members) {
             return pending_member.forget_founders();
         }
         let founder = Box::new(Founder::new(pending_member, members, context)?);
+        context.peers.is_joining = false;
         if let Phase::Joining(pending_member) = self.take_phase() {
             self.phase = Phase::Founding(pending_member, founder);
         }

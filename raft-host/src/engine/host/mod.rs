@@ -179,26 +179,24 @@ impl Engine {
     pub fn new(options: &Options, folder: Folder, address: &str, seed: u64) -> Result<Self, Error> {
         check_options(options)?;
         let host = HostId(options.id);
-        let (disk, stored) =
-            Disk::open(folder, options, mix(seed)).map_err(|failure| Error::from(&failure))?;
+        let (disk, stored) = Disk::open(folder, options, address, mix(seed))
+            .map_err(|failure| Error::from(&failure))?;
         let founding_wait = founding_wait(options);
         let given = options.members.iter().filter(|(id, _)| **id != options.id);
         let directory = Directory::new(given.map(|(id, address)| (HostId(*id), address.clone())));
         let cluster = options.cluster.clone();
         let local =
             Local { host, incarnation: disk.incarnation(), cluster, groups: stored.identities };
+        let mut peers =
+            Peers::new(local, directory, Known::new(stored.others), options.election_timeout);
+        peers.is_joining = peers.local.groups.is_empty() && !options.founds(&options.members);
         let address = Some(address.to_owned()).filter(|address| !address.is_empty());
         let context = Context {
             settings: Settings { options: options.clone(), address, founding_wait_ends: None },
             clocks: Clocks::default(),
             replay: None,
             disk,
-            peers: Peers::new(
-                local,
-                directory,
-                Known::new(stored.others),
-                options.election_timeout,
-            ),
+            peers,
             snapshots: Default::default(),
             saves: Default::default(),
             restores: Default::default(),

@@ -17,7 +17,8 @@ use crate::engine::ids::{CallId, Caller, GroupId, HostId};
 use crate::engine::machine::read::{Query, Reader};
 use crate::engine::rules::inquiries::Purpose;
 use crate::engine::rules::replies::Confirmation;
-use crate::engine::rules::waits::{Until, Wait};
+use crate::engine::rules::waits::{STOP_IT, Until, Wait};
+use crate::types::address::Address;
 use crate::types::error::{Error, number_answer};
 use crate::types::state_machine::StateMachine;
 
@@ -125,6 +126,9 @@ impl Engine {
             OperationKind::WatchLeadership(term) => self.wait(call, Until::LeadershipChanges(term)),
             OperationKind::Resign { term, has_failed } => self.resign(call, term, has_failed),
             OperationKind::WaitUntilVoter(host) => self.wait(call, Until::Votes(HostId(host))),
+            OperationKind::WaitUntilAt { host, address, is_patient } => {
+                self.wait_until_at(call, HostId(host), &address, is_patient)
+            }
             OperationKind::HandOver => self.wait(call, Until::AnotherLeads),
             OperationKind::WaitUntilSafeToStop => {
                 let wanted = Confirmation { applied: indexes().0, asked: self.context.now() };
@@ -141,6 +145,11 @@ impl Engine {
             }
             OperationKind::Cancel(number) => {
                 self.calls(call.group)?.cancel(CallId(number));
+                self.context.out.answer(call.caller, Ok(Vec::new()));
+                Ok(())
+            }
+            OperationKind::Withdraw(number) => {
+                self.groups.for_call(call.group)?.withdraw(CallId(number), &mut self.context);
                 self.context.out.answer(call.caller, Ok(Vec::new()));
                 Ok(())
             }
@@ -250,6 +259,26 @@ impl Engine {
         Ok(())
     }
 
+    fn wait_until_at(
+        &mut self,
+        call: Call,
+        host: HostId,
+        address: &str,
+        is_patient: bool,
+    ) -> Result<(), Error> {
+        let context = &mut self.context;
+        let mut at = None;
+        if host != context.host() {
+            at = Some(context.peers.directory.ask_who_is_at(host, address));
+            context.have_members_changed = true;
+        } else if let Some(own) = &context.settings.address
+            && !Address::are_same(own, address)
+        {
+            return Err(Error::not_accepted(format!("host {host} runs at {own}: {STOP_IT}")));
+        }
+        self.wait(call, Until::HasRole { host, at, is_patient })
+    }
+
     fn wait(
         &mut self,
         Call { group: id, caller, deadline }: Call,
@@ -259,7 +288,7 @@ impl Engine {
         let is_running = self.groups.running(id).is_some();
         let calls = self.calls_with_place(id, |calls| calls.waits.iter().len())?;
         let mut result = Ok(());
-        match until {
+        match wait.until {
             _ if is_running => self.with_running(id, |group, context| {
                 result = group.wait(wait, context);
                 Ok(())

@@ -43,6 +43,8 @@ pub(super) struct Connection {
     /// The host and the address that this side has dialed; `None` if it accepted the connection.
     pub(super) dialed: Option<(HostId, String)>,
     pub(super) is_for_snapshot: bool,
+    /// Whether the peer's certificate covered none of its known addresses. See `Peers::is_joining`.
+    pub(super) is_unverified: bool,
     pub(super) phase: Phase,
     pub(super) input: BytesMut,
     pub(super) output: BytesMut,
@@ -67,6 +69,7 @@ impl Connection {
             phase: if dialed.is_some() { Phase::Dialing } else { Phase::AwaitsHello },
             dialed,
             is_for_snapshot,
+            is_unverified: false,
             input: BytesMut::new(),
             output: BytesMut::new(),
             told_epoch: 0,

@@ -28,6 +28,8 @@ struct Address {
     is_given: bool,
     /// The data folder id of the host that last responded at this address.
     leads_to: Option<FolderId>,
+    /// Why the handshake at this address was last refused, by either side.
+    refusal: Option<String>,
     /// The number of dials since the last success.
     attempts: usize,
     next_dial: Duration,
@@ -143,6 +145,28 @@ impl Directory {
             self.listings.insert(Arc::clone(&listing));
             listing
         })
+    }
+
+    /// Makes this host dial an address as long as the result is held, even if the host is connected
+    /// otherwise. Call [`refresh`](Self::refresh) afterwards.
+    pub(crate) fn ask_who_is_at(&mut self, host: HostId, address: &str) -> Listing {
+        self.set_refusal(host, address, None);
+        self.list(Route { host, folder: None }, Some(address))
+    }
+
+    /// The data folder of the connected host at this address, or why the handshake was refused.
+    pub(crate) fn who_is_at(&self, host: HostId, address: &str) -> Option<Result<FolderId, &str>> {
+        let peer = self.peers.get(&host)?;
+        let address = peer.addresses.iter().find(|known| known.text == address)?;
+        let live = peer.link_at(address).filter(|link| !link.is_silent);
+        live.map(|link| Ok(link.folder)).or(address.refusal.as_deref().map(Err))
+    }
+
+    pub(super) fn set_refusal(&mut self, host: HostId, address: &str, refusal: Option<&str>) {
+        let mut all = self.peers.get_mut(&host).into_iter().flat_map(|peer| &mut peer.addresses);
+        if let Some(known) = all.find(|known| known.text == address) {
+            known.refusal = refusal.map(str::to_owned);
+        }
     }
 
     /// Updates the directory after groups have started or stopped needing to reach hosts.

@@ -121,7 +121,7 @@ impl Refusal {
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         const OTHER_CLUSTER: &str = "Correct the addresses, or stop the host that does not belong \
-            here. To move a host into another cluster, empty its folder and add it there";
+            here. To move a host into another cluster, move its folder aside and add it there";
         match self {
             Self::Version(Version(other)) => write!(
                 f,
@@ -142,7 +142,7 @@ impl fmt::Display for Refusal {
             Self::Certificate { host, reason } => write!(
                 f,
                 "this is not host {host}: {reason}. If the host has moved, call add_member with \
-                 its new address"
+                 its new address, or correct `members` on the host that refuses it"
             ),
             Self::TooManyHosts(host) => {
                 write!(f, "host {host} is not a member of any group on the host that it dialed")
@@ -155,12 +155,13 @@ impl fmt::Display for Refusal {
             Self::GroupIdentity { hosts: [a, b], group } => write!(
                 f,
                 "host {b} belongs to another cluster than host {a}: their group {group} was \
-                 founded or recovered separately. {OTHER_CLUSTER}"
+                 founded or recovered separately. {OTHER_CLUSTER}. If the folder has other groups, \
+                 keep it, and delete only this group"
             ),
             Self::OldCopy(host) => write!(
                 f,
                 "the folder of host {host} is an older copy, or a host has run on a clone of it. \
-                 Empty the folder, start the host and add it again with add_member"
+                 Move the folder aside, start the host and add it again with add_member"
             ),
         }
     }

@@ -82,6 +82,9 @@ pub(crate) struct Peers {
     pub(crate) local: Local,
     pub(crate) directory: Directory,
     pub(crate) known: Known,
+    /// Whether this host is no founder, and has not caught up in any group yet. It cannot know the
+    /// current addresses of the members, so for now it accepts any valid certificate.
+    pub(crate) is_joining: bool,
     election_timeout: Duration,
     connections: BTreeMap<ConnectionId, Connection>,
     next_connection: u64,
@@ -101,6 +104,7 @@ impl Peers {
             local,
             directory,
             known,
+            is_joining: false,
             election_timeout,
             connections: BTreeMap::new(),
             next_connection: 1,
@@ -191,6 +195,9 @@ impl Peers {
                     id,
                     "the peer is not reading, and the send buffer is full".to_owned(),
                 ));
+            }
+            if connection.is_unverified && !self.is_joining {
+                return Some((id, "the certificate is checked again".to_owned()));
             }
             (now > connection.last_heard + limit || self.is_spare(id, connection, now))
                 .then(|| (id, format!("no response within {limit:?}")))

@@ -103,6 +103,9 @@ impl Peers {
                         RefusalKind::OtherCluster => out.warn(clocks.now, None, reason.clone()),
                         RefusalKind::WrongPeer => {}
                     }
+                    if let Some((host, address)) = &connection.dialed {
+                        self.directory.set_refusal(*host, address, Some(&reason));
+                    }
                     return Err(format!("refused: {reason}"));
                 }
                 (Frame::Welcome, Some(remote))
@@ -149,6 +152,10 @@ impl Peers {
         if !matches!(connection.phase, Phase::AwaitsHello) {
             return Err("received a second hello frame".to_owned());
         }
+        if let Some((host, address)) = &connection.dialed {
+            let refusal = checked.as_ref().err().map(ToString::to_string);
+            self.directory.set_refusal(*host, address, refusal.as_deref());
+        }
         if let Err(refusal) = checked {
             let kind = refusal.kind();
             let reason = refusal.to_string();
@@ -173,7 +180,7 @@ impl Peers {
     }
 
     fn check_hello(
-        &self,
+        &mut self,
         id: ConnectionId,
         hello: &Hello,
         env: &mut dyn Environment,
@@ -185,9 +192,11 @@ impl Peers {
         // Check the peer's certificate against the addresses known for that host. Skip the check if
         // no address is known. Such a peer can only invite this host to a group, and cannot act as
         // a member.
-        if !addresses.is_empty() {
-            let checked = env.check_identity(id.0, &addresses);
-            checked.map_err(|reason| Refusal::Certificate { host, reason })?;
+        if !addresses.is_empty()
+            && let Err(reason) = env.check_identity(id.0, &addresses)
+        {
+            let connection = self.connections.get_mut(&id).filter(|_| self.is_joining);
+            connection.ok_or(Refusal::Certificate { host, reason })?.is_unverified = true;
         }
         if !self.directory.contains(host) && self.known.count() >= MAX_KNOWN_HOSTS {
             return Err(Refusal::TooManyHosts(host));

@@ -36,9 +36,11 @@ pub(crate) fn is_in_place(member: &Member, directory: &Directory) -> bool {
 }
 
 /// The advice that a message gives for a member that has lost its data folder.
-pub(crate) fn cure_for_lost(version: Version) -> &'static str {
+pub(crate) fn cure_for_lost(version: Version, member: &Member) -> &'static str {
     if version < Version::TWO {
         "remove it, then add it again with add_member"
+    } else if member.never_votes {
+        "add it again with add_learner"
     } else {
         "add it again with add_member"
     }
@@ -60,7 +62,7 @@ impl Invitations {
             let is_replaced =
                 member.may_be_replaced && !self.is_connected(member.id, view.route, directory);
             if !is_new && !is_replaced || state.members.has_predecessor(member) {
-                let cure = cure_for_lost(state.version);
+                let cure = cure_for_lost(state.version, member);
                 (view.health == Health::Lost).then(|| {
                     Action::Warn(format!(
                         "host {host} runs on another folder than the group has recorded for it, \
@@ -120,9 +122,9 @@ impl Invitations {
             self.emptied.push(member.id);
         }
         Some(Action::Warn(format!(
-            "host {} no longer has the group's data, and does not count as a member: add it again \
-             with add_member",
-            sender.host
+            "host {} no longer has the group's data, and does not count as a member: {}",
+            sender.host,
+            cure_for_lost(group.applied.state.version, member)
         )))
     }
 

@@ -11,25 +11,38 @@ use super::view::GroupView;
 use crate::engine::formats::Version;
 use crate::engine::ids::{Caller, HostId, MemberId};
 use crate::engine::peers::Peers;
-use crate::engine::peers::directory::Directory;
+use crate::engine::peers::directory::{Directory, Listing};
 use crate::engine::snapshots::schedule::Schedule;
+use crate::engine::state::members::Member;
 use crate::types::error::{Answer, Error, ErrorKind, number_answer};
 use crate::types::status::Health;
 
+/// The cure when a host is a member on another machine than the operator has named.
+pub(crate) const STOP_IT: &str =
+    "correct the address, or stop the machine that is the member and add the host again";
+
 /// A call that waits until the group satisfies a condition.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(crate) struct Wait {
     pub(crate) caller: Caller,
     pub(crate) deadline: Duration,
     pub(crate) until: Until,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Until {
     /// Waits until the state machine is restored, which completes the opening of the group.
     Restored,
     Leads(HostId),
     Votes(HostId),
+    /// Waits until the host has the role that it was added with, and the machine at the listed
+    /// address is that member. `at` is `None` for this host. A patient call goes on waiting while
+    /// the address refuses connections.
+    HasRole {
+        host: HostId,
+        at: Option<Listing>,
+        is_patient: bool,
+    },
     /// Waits until the removal of the given member is final, that is, until the member table stops
     /// listing it.
     Removed(MemberId),
@@ -77,20 +90,33 @@ impl Wait {
             })),
             Until::Saved(index) => (snapshots.has_intact(index) && facts.is_synced)
                 .then(|| number_answer(snapshots.last_command.unwrap_or(state.commands))),
-            Until::Votes(host) => {
-                let view = group.staying(host).filter(|it| !it.member.may_be_replaced)?;
-                if view.health != Health::Lost {
-                    let is_settled = view.member.is_settled_voter || state.version < Version::TWO;
-                    return done(is_settled && view.is_voter);
+            Until::Votes(host) => self.votes(host, facts),
+            Until::HasRole { host, ref at, is_patient } => {
+                let failed = |reason| Some(Err(Error::not_accepted(reason)));
+                let Some(view) = group.staying(host) else {
+                    return failed(format!("host {host} has been removed"));
+                };
+                if let Some(address) = at.as_ref().and_then(|at| at.1.as_ref()) {
+                    let folder = match facts.directory.who_is_at(host, address)? {
+                        Err(_) if is_patient => return None,
+                        Err(refusal) => return failed(format!("at {address}: {refusal}")),
+                        Ok(folder) => folder,
+                    };
+                    if folder != view.route.folder? && !view.member.may_be_replaced {
+                        let cure = match view.health {
+                            Health::Lost => cure_for_lost(state.version, view.member),
+                            _ => STOP_IT,
+                        };
+                        return failed(format!(
+                            "the machine at {address} is not the member on host {host}: {cure}"
+                        ));
+                    }
                 }
-                // Name the cause and the cure, in place of the generic error for a timeout.
-                (self.deadline <= facts.now).then(|| {
-                    let cure = cure_for_lost(state.version);
-                    let reason = format!(
-                        "host {host} is running, but no longer has the group's data: {cure}"
-                    );
-                    Err(Error::unknown(reason))
-                })
+                let Member { never_votes, may_be_replaced, .. } = view.member;
+                if *never_votes && !may_be_replaced {
+                    return done(view.member.is_in(&group.applied.configuration));
+                }
+                self.votes(host, facts)
             }
             Until::Removed(id) => match state.members.get(id) {
                 None => Some(number_answer(id.0)),
@@ -104,15 +130,31 @@ impl Wait {
             },
         }
     }
+
+    fn votes(&self, host: HostId, facts: &Facts<'_>) -> Option<Answer> {
+        let version = facts.group.applied.state.version;
+        let view = facts.group.staying(host).filter(|it| !it.member.may_be_replaced)?;
+        if view.health != Health::Lost {
+            let is_settled = view.member.is_settled_voter || version < Version::TWO;
+            return (is_settled && view.is_voter).then(|| Ok(Vec::new()));
+        }
+        // Name the cause and the cure, in place of the generic error for a timeout.
+        (self.deadline <= facts.now).then(|| {
+            let cure = cure_for_lost(version, view.member);
+            let reason =
+                format!("host {host} is running, but no longer has the group's data: {cure}");
+            Err(Error::unknown(reason))
+        })
+    }
 }
 
 impl Until {
     /// Returns why the group's current members rule this condition out, if they do. For example, a
     /// call waits for another member to lead, but this member is the only voter.
-    pub(crate) fn refusal(self, group: &GroupView<'_>) -> Option<String> {
+    pub(crate) fn refusal(&self, group: &GroupView<'_>) -> Option<String> {
         let voters = group.applied.configuration.voters().len();
         let others = group.members.iter().filter(|it| it.is_voter && !it.is_own).count();
-        match self {
+        match *self {
             Self::Leads(host) => {
                 let reason = match group.staying(host) {
                     None => "is not a member",
@@ -135,11 +177,11 @@ impl Until {
     }
 
     /// Whether the call has no side effect on the group, so that it can be cancelled.
-    pub(crate) const fn only_waits(self) -> bool {
+    pub(crate) const fn only_waits(&self) -> bool {
         matches!(self, Self::Votes(_) | Self::LeadershipChanges(_) | Self::OthersHave(_))
     }
 
-    pub(crate) fn timeout(self, peers: &Peers) -> Error {
+    pub(crate) fn timeout(&self, peers: &Peers) -> Error {
         let (kind, reason) = match self {
             Self::Restored => (
                 ErrorKind::OutcomeUnknown,
@@ -154,6 +196,13 @@ impl Until {
                 format!(
                     "host {host} does not vote yet: check that it was added with add_member and \
                      is running, and look at its replication lag in the leader's status"
+                ),
+            ),
+            Self::HasRole { host, .. } => (
+                ErrorKind::OutcomeUnknown,
+                format!(
+                    "host {host} does not have its role at this address yet: check that it is \
+                     running there, and look at its replication lag in the leader's status"
                 ),
             ),
             Self::Removed(_) => (
@@ -179,8 +228,8 @@ impl Until {
                 "the snapshot was not stored before the timeout".to_owned(),
             ),
         };
-        let awaited = match self {
-            Self::Leads(host) | Self::Votes(host) => Some(host),
+        let awaited = match *self {
+            Self::Leads(host) | Self::Votes(host) | Self::HasRole { host, .. } => Some(host),
             _ => None,
         };
         let silent = awaited.filter(|host| peers.directory.last_error(*host).is_some());

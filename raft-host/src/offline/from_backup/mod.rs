@@ -66,13 +66,14 @@ pub fn restore_backup<A: Into<String>>(
     members: impl IntoIterator<Item = (u64, A)>,
 ) -> Result<Restored, Error> {
     let members: Vec<_> = members.into_iter().map(|(id, address)| (id, address.into())).collect();
-    restore_backups(&mut [from], folder, (id, &members)).map(only)
+    restore_backups(&mut [from], folder, (id, &members), &[]).map(only)
 }
 
 /// For the CLI: runs [`restore_backup`] for several groups atomically. A host that later starts on
 /// the data folder finds either all of these groups or none. After an interrupted restore, that
 /// host does not create the missing groups as new, empty groups. The results are in the order of
-/// `backups`.
+/// `backups`. Unless `chosen` is empty, the backups must be those of these groups, which are
+/// sorted.
 ///
 /// # Errors
 /// Fails with the same errors as [`restore_backup`].
@@ -81,10 +82,18 @@ pub fn restore_backups(
     backups: &mut [&mut dyn Read],
     folder: &Path,
     (id, members): (u64, &[(u64, String)]),
+    chosen: &[u64],
 ) -> Result<Vec<Restored>, Error> {
     let members = checked_members(id, members)?;
     let path = paths::folder(folder)?;
     let backups = read_headers(backups)?;
+    let mut found: Vec<u64> = backups.iter().map(|it| it.header.group.0).collect();
+    found.sort_unstable();
+    if !chosen.is_empty() && found != chosen {
+        return Err(Error::misuse(format!(
+            "the backups are of the groups {found:?}, not {chosen:?}"
+        )));
+    }
     let before = Contents::of(&path);
     let folder = Folder::open(&path, &Options::default()).map_err(|error| {
         if error.kind != ErrorKind::Locked && !paths::has_log(&path) {

@@ -14,6 +14,8 @@
 //! mark. So after a crash the folder is either fully recovered, or still matches the report that
 //! `inspect_survivor` made of it.
 
+use std::collections::BTreeSet;
+
 use raftcore::{Entry, HardState, Index, Storage, Term};
 use raftcore_log::{Folder, GroupStorage};
 
@@ -38,7 +40,7 @@ pub(super) struct Changes<'a> {
     /// If this data folder is an old copy: the ids of all groups that are known to have started.
     /// Otherwise empty. The copy may have no record of these groups, so its host must be prevented
     /// from bootstrapping them again.
-    started: Vec<u64>,
+    started: BTreeSet<u64>,
     /// The "being recovered" mark that an earlier, interrupted recovery left in the data folder.
     unfinished: Option<Unfinished>,
     /// The name of the subfolder into which this data folder is backed up before the recovery drops
@@ -89,7 +91,8 @@ impl<'a> Changes<'a> {
         };
         let others = surveys.iter().enumerate().filter(|(other, _)| *other != place);
         let others = digest(others.map(|(_, survey)| survey));
-        let started = decisions.iter().filter(|_| own.is_old_copy).map(|it| it.group).collect();
+        let known = surveys.iter().filter(|_| own.is_old_copy).flat_map(|it| it.groups.keys());
+        let started = known.copied().collect();
         Ok(Self { folder, own, others, continuing, leaving, started, unfinished, set_aside })
     }
 

@@ -61,7 +61,7 @@ impl Survivor {
         self.last.index == Index::ZERO
     }
 
-    fn can_continue(&self) -> bool {
+    pub(super) fn can_continue(&self) -> bool {
         self.snapshot >= Snapshot::Superseded && !self.is_empty()
     }
 }
@@ -122,11 +122,16 @@ impl Found<'_> {
     }
 }
 
-/// Returns the decisions, sorted by group.
-pub(super) fn decide(surveys: &[Survey]) -> Result<Vec<Decision>, TwoHistories> {
+/// Whether a recovery of the groups in `chosen` covers `group`. An empty list means all groups.
+pub(super) fn is_chosen(chosen: &[u64], group: u64) -> bool {
+    chosen.is_empty() || chosen.contains(&group)
+}
+
+/// Returns the decisions for the chosen groups, sorted by group.
+pub(super) fn decide(surveys: &[Survey], chosen: &[u64]) -> Result<Vec<Decision>, TwoHistories> {
     let mut groups: BTreeMap<u64, Vec<Found<'_>>> = BTreeMap::new();
     for (place, Survey { is_old_copy, groups: members, .. }) in surveys.iter().enumerate() {
-        for (&group, member) in members {
+        for (&group, member) in members.iter().filter(|(it, _)| is_chosen(chosen, **it)) {
             groups.entry(group).or_default().push(Found {
                 place,
                 is_old_copy: *is_old_copy,
@@ -235,12 +240,12 @@ mod tests {
     fn recovery_drops_an_old_folder_copy_that_predates_an_earlier_recovery() {
         let mut surveys = [survey(1, 8, 90, true), survey(2, 9, 50, false)];
         assert!(
-            decide(&surveys).is_err(),
+            decide(&surveys, &[]).is_err(),
             "different identities should be an error here: a recovery would explain them, but it \
              would also have raised host 2's term"
         );
         surveys[1].groups.get_mut(&1).unwrap().term = raised_term(Term(1), 0);
-        let decision = &decide(&surveys).unwrap()[0];
+        let decision = &decide(&surveys, &[]).unwrap()[0];
         assert_eq!((decision.outcome, decision.best), (Outcome::Recovered, 1));
         assert_eq!(decision.leaving, [0]);
     }
@@ -248,8 +253,8 @@ mod tests {
     #[test]
     fn a_pending_membership_change_can_make_a_recovery_necessary() {
         let mut surveys = [survey(1, 9, 50, false), survey(2, 9, 51, false)];
-        assert_eq!(decide(&surveys).unwrap()[0].outcome, Outcome::Kept);
+        assert_eq!(decide(&surveys, &[]).unwrap()[0].outcome, Outcome::Kept);
         surveys[1].groups.get_mut(&1).unwrap().next_voters = Some(vec![1, 3]);
-        assert_eq!(decide(&surveys).unwrap()[0].outcome, Outcome::Recovered);
+        assert_eq!(decide(&surveys, &[]).unwrap()[0].outcome, Outcome::Recovered);
     }
 }

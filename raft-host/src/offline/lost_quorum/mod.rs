@@ -96,7 +96,7 @@ fn recover_all(
     random_and_time: RandomAndTime<'_>,
 ) -> Result<(Vec<Recovered>, Vec<RecoveryPlan>), Error> {
     let surveys = opened.iter().map(survey::survey).collect::<Result<Vec<_>, _>>()?;
-    let decisions = decide(&surveys).map_err(|TwoHistories { group, folders: places }| {
+    let decisions = decide(&surveys, &[]).map_err(|TwoHistories { group, folders: places }| {
         let [one, other] = places.map(|place| folders[place].display());
         Error::misuse(format!(
             "{one} and {other} have different histories of group {group}: they belong to two \
@@ -108,7 +108,7 @@ fn recover_all(
     let mut plans = Vec::new();
     let mut all = Vec::new();
     for own in opened.iter().zip(0..) {
-        plans.push(RecoveryPlan::new(own, &surveys, &decisions)?);
+        plans.push(RecoveryPlan::new(own, &surveys, &decisions, &[])?);
         all.push(Changes::new(own, &surveys, &decisions)?);
     }
     changes::carry_out(&all, random_and_time)?;
@@ -173,7 +173,7 @@ pub fn open_survivor(path: &Path) -> Result<Folder, Error> {
     let mut options = Options::default();
     options.allows_lost_snapshots = true;
     Folder::open(&path, &options).map_err(|error| match error.kind {
-        ErrorKind::Damaged | ErrorKind::MissingFile => {
+        _ if error.is_beyond_repair() => {
             Error::stopped(format!("{error}. Recover without this folder: it counts as lost"))
         }
         _ => needs_stopped_host(error),

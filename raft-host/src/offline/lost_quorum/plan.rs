@@ -3,7 +3,7 @@
 
 use raftcore_log::Folder;
 
-use super::decision::{Decision, Outcome, Snapshot, Survey};
+use super::decision::{Decision, Outcome, Snapshot, Survey, is_chosen};
 use super::members::StoredMembers;
 use super::report;
 use super::survey::stored_groups;
@@ -62,8 +62,7 @@ pub struct RecoveryPlan {
     pub remarks: Vec<String>,
     /// The groups that are not recovered because they are damaged on all survivors.
     pub damaged: Vec<u64>,
-    /// The hosts that must be added to their groups again after the recovery. The list covers only
-    /// the groups that still have a member in this data folder after the recovery.
+    /// The hosts that must be added to this folder's groups again after the recovery.
     pub rejoining: Vec<Rejoining>,
     /// The text summary of this data folder, as `inspect_survivor` returns it.
     pub own_report: String,
@@ -87,6 +86,8 @@ pub struct Rejoining {
     pub address: Option<String>,
     /// Whether the host was added as a permanent learner.
     pub is_learner: bool,
+    /// Whether the group continues without the host's data, of which there is no report.
+    pub is_given_up: bool,
 }
 
 impl RecoveryPlan {
@@ -96,6 +97,7 @@ impl RecoveryPlan {
         (folder, place): (&Folder, usize),
         surveys: &[Survey],
         decisions: &[Decision],
+        chosen: &[u64],
     ) -> Result<Self, Error> {
         let own = &surveys[place];
         let mut plan = Self { own_report: report::write(own), ..Self::default() };
@@ -103,7 +105,7 @@ impl RecoveryPlan {
         for decision in decisions.iter().filter(|it| own.groups.contains_key(&it.group)) {
             let group = decision.group;
             let step = step(decision, surveys, place);
-            if matches!(step.action, RecoveryAction::Continue | RecoveryAction::Keep) {
+            if step.action != RecoveryAction::LeaveOut {
                 plan.rejoining.extend(rejoining(
                     decision,
                     surveys,
@@ -119,6 +121,15 @@ impl RecoveryPlan {
             plan.steps.push(step);
         }
         for (group, records) in stored_groups(folder)? {
+            if !is_chosen(chosen, group) {
+                if own.is_old_copy && own.groups.contains_key(&group) {
+                    plan.remarks.push(format!(
+                        "This folder is an old copy, so it also drops group {group}. If that \
+                         group has lost its quorum too, name it in --group."
+                    ));
+                }
+                continue;
+            }
             // The data folder may have records of a group without being a member of that group.
             // Leave such a group out of the recovery, and explain why in the plan's remarks. No
             // remark is needed if the host has permanently left the group.
@@ -262,7 +273,10 @@ fn rejoining(
     let of_host = |host: u64| {
         let member = members.iter().rfind(|member| member.host.0 == host);
         let address = member.and_then(|member| member.address.clone());
-        Rejoining { group, host, address, is_learner: member.is_some_and(|it| it.never_votes) }
+        let is_learner = member.is_some_and(|it| it.never_votes);
+        let is_given_up = decision.outcome == Outcome::Recovered
+            && surveys.iter().all(|survey| survey.host != Some(host));
+        Rejoining { group, host, address, is_learner, is_given_up }
     };
     hosts.into_iter().map(of_host).collect()
 }

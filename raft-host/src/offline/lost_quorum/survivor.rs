@@ -7,7 +7,7 @@ use std::path::Path;
 use raftcore_log::Folder;
 
 use super::changes::{Changes, carry_out, digest};
-use super::decision::{Decision, Snapshot, Survey, Survivor, TwoHistories, decide};
+use super::decision::{Decision, Snapshot, Survey, TwoHistories, decide, is_chosen};
 use super::plan::{RecoveryAction, RecoveryPlan, RecoveryStep, action, name};
 use super::survey::{of_host, survey};
 use super::{RandomAndTime, Recovered, open_survivor, random_and_time, report, warn};
@@ -31,7 +31,9 @@ pub fn inspect_survivor(folder: &Path) -> Result<String, Error> {
 /// Fails if the log cannot be read.
 #[doc(hidden)]
 pub fn inspect_survivor_on(folder: &Folder) -> Result<String, Error> {
-    Ok(report::write(&survey(folder)?))
+    let now = survey(folder)?;
+    let damaged = last_recovery(folder, &now)?.and_then(|(before, _)| with_damage(before, &now));
+    Ok(report::write(&damaged.unwrap_or(now)))
 }
 
 /// Like [`recover_lost_quorum`](crate::recover_lost_quorum), but for survivors on several machines.
@@ -57,7 +59,7 @@ pub fn inspect_survivor_on(folder: &Folder) -> Result<String, Error> {
 /// truncated, modified or known to be outdated, or describes a different history of a group. After
 /// a disk error, the call can be retried.
 pub fn recover_survivor(folder: &Path, reports: &[&str]) -> Result<Vec<Recovered>, Error> {
-    let plan = recover_survivor_on(&open_survivor(folder)?, reports, None)?;
+    let plan = recover_survivor_on(&open_survivor(folder)?, reports, &[], None)?;
     warn(folder, &plan);
     let continued = plan.steps.iter().filter(|step| step.action == RecoveryAction::Continue);
     Ok(continued
@@ -66,9 +68,9 @@ pub fn recover_survivor(folder: &Path, reports: &[&str]) -> Result<Vec<Recovered
 }
 
 /// For the CLI and the simulator: runs [`recover_survivor`] on an open data folder, and returns the
-/// executed plan. A recovery needs a random number for the group's new identity, and the time for
-/// its new term. Pass a function in `given` to supply both, or `None` to get them from the
-/// operating system.
+/// executed plan. Unless `chosen` is empty, it covers only those groups. A recovery needs a random
+/// number for the group's new identity, and the time for its new term. Pass a function in `given`
+/// to supply both, or `None` to get them from the operating system.
 ///
 /// # Errors
 /// Fails with the same errors as [`recover_survivor`].
@@ -76,9 +78,10 @@ pub fn recover_survivor(folder: &Path, reports: &[&str]) -> Result<Vec<Recovered
 pub fn recover_survivor_on(
     folder: &Folder,
     reports: &[&str],
+    chosen: &[u64],
     given: Option<RandomAndTime<'_>>,
 ) -> Result<RecoveryPlan, Error> {
-    let situation = Situation::new(folder, reports)?;
+    let situation = Situation::new(folder, reports, chosen)?;
     let (plan, changes) = situation.plan(folder)?;
     carry_out(changes.as_slice(), given.unwrap_or(&mut random_and_time))?;
     Ok(plan)
@@ -98,7 +101,7 @@ pub fn plan_recovery(folder: &Path, reports: &[&str]) -> Result<Vec<RecoveryStep
 /// Fails with the same errors as [`recover_survivor`].
 #[doc(hidden)]
 pub fn plan_recovery_on(folder: &Folder, reports: &[&str]) -> Result<Vec<RecoveryStep>, Error> {
-    Ok(RecoveryPlan::of(folder, reports)?.steps)
+    Ok(RecoveryPlan::of(folder, reports, &[])?.steps)
 }
 
 impl RecoveryPlan {
@@ -106,8 +109,8 @@ impl RecoveryPlan {
     ///
     /// # Errors
     /// Fails with the same errors as [`recover_survivor`].
-    pub fn of(folder: &Folder, reports: &[&str]) -> Result<Self, Error> {
-        Ok(Situation::new(folder, reports)?.plan(folder)?.0)
+    pub fn of(folder: &Folder, reports: &[&str], chosen: &[u64]) -> Result<Self, Error> {
+        Ok(Situation::new(folder, reports, chosen)?.plan(folder)?.0)
     }
 }
 
@@ -127,6 +130,7 @@ struct Situation {
     surveys: Vec<Survey>,
     /// The position in `surveys` of the summary of this machine's data folder.
     own: usize,
+    chosen: Vec<u64>,
     decisions: Vec<Decision>,
     /// `Some` if this data folder has already been recovered with the same reports. Holds the
     /// record that the earlier recovery stored.
@@ -134,21 +138,50 @@ struct Situation {
 }
 
 impl Situation {
-    fn new(folder: &Folder, reports: &[&str]) -> Result<Self, Error> {
+    fn new(folder: &Folder, reports: &[&str], chosen: &[u64]) -> Result<Self, Error> {
         let mut surveys = read_reports(reports)?;
         let now = survey(folder)?;
         let given = surveys.iter().position(|survey| survey.folder == now.folder);
         let given = given.map(|place| surveys.remove(place));
-        let (own, done) = match repetition(folder, &now, given.as_ref(), &surveys)? {
-            Some((before, done)) => (before, Some(done)),
-            None => {
-                check_others(folder, &surveys)?;
-                (own_survey(folder, &now, given, &surveys)?, None)
+        let last = last_recovery(folder, &now)?;
+        if let Some((before, last)) = last.filter(|it| it.1.others == digest(surveys.iter())) {
+            let is_repeated = is_repetition(folder, &before, &now, given.as_ref())?;
+            let damaged = with_damage(before.clone(), &now).filter(|it| given.as_ref() == Some(it));
+            if let Some(own) = damaged.or(is_repeated.then_some(before)) {
+                // The last recovery had the same reports, but may have left other groups to do.
+                let mut again = Self::decided(surveys.clone(), own.clone(), chosen)?;
+                let is_to_do = |it: &Decision| {
+                    let member = now.groups.get(&it.group);
+                    let is_as_before = member.is_none_or(|member| {
+                        own.groups
+                            .get(&it.group)
+                            .is_some_and(|old| old.member_identity == member.member_identity)
+                    });
+                    it.leaving.contains(&again.own) && member.is_some()
+                        || action(it, again.own) == RecoveryAction::Continue && is_as_before
+                };
+                if !again.decisions.iter().any(is_to_do) {
+                    return Ok(Self { done: Some(last), ..again });
+                }
+                if given.as_ref() == Some(&own) && !own.is_old_copy {
+                    again.decisions.retain(is_to_do);
+                    return again.checked(&now);
+                }
             }
-        };
+        }
+        check_others(folder, &surveys)?;
+        let own = own_survey(folder, &now, given, &surveys, chosen)?;
+        Self::decided(surveys, own, chosen)?.checked(&now)
+    }
+
+    fn decided(mut surveys: Vec<Survey>, own: Survey, chosen: &[u64]) -> Result<Self, Error> {
         let place = surveys.partition_point(|survey| order(survey) < order(&own));
         surveys.insert(place, own);
-        let decisions = decide(&surveys).map_err(|TwoHistories { group, folders }| {
+        let is_unknown = |group: &&u64| surveys.iter().all(|it| !it.groups.contains_key(group));
+        if let Some(group) = chosen.iter().find(is_unknown) {
+            return Err(Error::misuse(format!("no survivor is a member of group {group}")));
+        }
+        let decisions = decide(&surveys, chosen).map_err(|TwoHistories { group, folders }| {
             let [one, other] = folders.map(|place| name(&surveys[place]));
             Error::misuse(format!(
                 "{one} and {other} have different histories of group {group}: they belong to two \
@@ -156,15 +189,13 @@ impl Situation {
                  join on a new folder and keep the old one"
             ))
         })?;
-        let situation = Self { surveys, own: place, decisions, done };
-        situation.check_damage(&now)?;
-        Ok(situation)
+        Ok(Self { surveys, own: place, chosen: chosen.to_vec(), decisions, done: None })
     }
 
     /// Fails if a snapshot in this data folder is in a worse condition than this host stated in its
     /// recovery report. The other surviving hosts base their decisions on that report, so they may
     /// be relying on the snapshot.
-    fn check_damage(&self, now: &Survey) -> Result<(), Error> {
+    fn checked(self, now: &Survey) -> Result<Self, Error> {
         let reported = &self.surveys[self.own].groups;
         let is_worse = |group: &u64| {
             let both = now.groups.get(group).zip(reported.get(group));
@@ -172,12 +203,12 @@ impl Situation {
         };
         let stays = |it: &&Decision| action(it, self.own) != RecoveryAction::Leave;
         match self.decisions.iter().filter(stays).map(|it| it.group).find(is_worse) {
-            Some(group) if self.done.is_none() => Err(Error::misuse(format!(
+            Some(group) => Err(Error::misuse(format!(
                 "the snapshot of group {group} is damaged here, but this folder's report does \
                  not show that damage: inspect this folder again. Then recover every survivor, \
                  including this one, with the new report and the other survivors' old reports"
             ))),
-            _ => Ok(()),
+            None => Ok(self),
         }
     }
 
@@ -187,8 +218,8 @@ impl Situation {
         &'a self,
         folder: &'a Folder,
     ) -> Result<(RecoveryPlan, Option<Changes<'a>>), Error> {
-        let Self { surveys, own, decisions, done } = self;
-        let mut plan = RecoveryPlan::new((folder, *own), surveys, decisions)?;
+        let Self { surveys, own, chosen, decisions, done } = self;
+        let mut plan = RecoveryPlan::new((folder, *own), surveys, decisions, chosen)?;
         if let Some(done) = done {
             plan.is_repetition = true;
             plan.set_aside = done.set_aside.clone();
@@ -201,29 +232,39 @@ impl Situation {
     }
 }
 
-/// Checks whether this call is a retry of the data folder's last recovery, with the same survivor
-/// reports. If so, returns the folder's `Survey` (summary) from before that recovery, and the
-/// stored `LastRecovery` record.
-fn repetition(
+/// Returns the data folder's `Survey` (summary) from before its last recovery, and the record of
+/// that recovery. `None` if the host has been started since: it may have lost its quorum again.
+fn last_recovery(folder: &Folder, now: &Survey) -> Result<Option<(Survey, LastRecovery)>, Error> {
+    let last = of_host(folder, LastRecovery::read)?.filter(|last| last.starts == now.starts);
+    Ok(last.and_then(|last| Some((report::read(&last.own_report).ok()?.pop()?, last))))
+}
+
+/// Whether the data folder is still as its last recovery left it, and `given` is its report.
+fn is_repetition(
     folder: &Folder,
+    before: &Survey,
     now: &Survey,
     given: Option<&Survey>,
-    others: &[Survey],
-) -> Result<Option<(Survey, LastRecovery)>, Error> {
-    let Some(last) = of_host(folder, LastRecovery::read)? else { return Ok(None) };
-    let Some(before) = report::read(&last.own_report).ok().and_then(|mut it| it.pop()) else {
-        return Ok(None);
-    };
-    // Decide whether this call is a retry of the last recovery. It counts as a retry only if the
-    // host has not been started since that recovery. A host that has run again may have lost its
-    // quorum a second time.
-    let is_same = last.others == digest(others.iter())
-        && given.is_none_or(|given| *given == before || given == now)
-        && last.starts == now.starts;
+) -> Result<bool, Error> {
     let needs_more = now.is_old_copy
-        || is_repaired_or_lost(&before, now)
+        || is_repaired_or_lost(before, now)
         || of_host(folder, Unfinished::read)?.is_some();
-    Ok((is_same && !needs_more).then_some((before, last)))
+    Ok(given.is_none_or(|given| given == before || given == now) && !needs_more)
+}
+
+/// If a group that a recovery has continued here was damaged before the host started, returns the
+/// report from before that recovery, with this damage. With that report, the survivors that have
+/// put their set-aside copies back can choose another member.
+fn with_damage(before: Survey, now: &Survey) -> Option<Survey> {
+    let mut report = before.clone();
+    for (group, member) in &mut report.groups {
+        let continued =
+            now.groups.get(group).filter(|it| it.member_identity != member.member_identity);
+        if let Some(damaged) = continued.filter(|it| !it.can_continue()) {
+            member.snapshot = damaged.snapshot;
+        }
+    }
+    (report != before && !before.is_old_copy).then_some(report)
 }
 
 /// Compares an earlier and a current summary of one data folder. Returns whether, in between, any
@@ -248,16 +289,21 @@ fn own_survey(
     now: &Survey,
     given: Option<Survey>,
     others: &[Survey],
+    chosen: &[u64],
 ) -> Result<Survey, Error> {
-    let changed = |survey: &Survey, change: fn(&Survivor) -> Survivor| {
-        let groups = survey.groups.iter().map(|(group, member)| (*group, change(member)));
+    let Some(given) = given else {
+        let mut own = now.clone();
+        if !others.is_empty() {
+            own.groups.values_mut().for_each(|member| member.snapshot = Snapshot::Intact);
+        }
+        return Ok(own);
+    };
+    let essence = |survey: &Survey| {
+        let groups = survey.groups.iter().filter(|(group, _)| is_chosen(chosen, **group));
+        let groups = groups.map(|(group, member)| (*group, member.in_format_one()));
         Survey { groups: groups.collect(), ..*survey }
     };
-    let Some(given) = given else {
-        let intact = |member: &Survivor| Survivor { snapshot: Snapshot::Intact, ..member.clone() };
-        return Ok(if others.is_empty() { now.clone() } else { changed(now, intact) });
-    };
-    if changed(&given, Survivor::in_format_one) == changed(now, Survivor::in_format_one) {
+    if essence(&given) == essence(now) {
         return Ok(given);
     }
     let last = of_host(folder, LastRecovery::read)?.filter(|last| last.starts == now.starts);
@@ -266,8 +312,8 @@ fn own_survey(
             format!("a snapshot file was restored or removed since the report, so {INSPECT_AGAIN}")
         }
         Some(Some(copy)) => format!(
-            "this folder was recovered with other reports. To use these, first replace the folder \
-             with its subfolder {copy}"
+            "this folder was recovered with other reports or groups. To use these, first replace \
+             the folder with its subfolder {copy}"
         ),
         Some(None) => "this folder was recovered with other reports, and has lost no data. Start \
                        its host. If that recovery left out a survivor, keep the survivor's \

@@ -140,7 +140,8 @@ fn an_interrupted_recover_survivor_call_can_be_retried() {
     let reports: Vec<&str> = reports.iter().map(String::as_str).collect();
     let operation = |disks: &Disks| {
         disks.values().try_for_each(|disk| {
-            recover_survivor_on(&open(disk)?, &reports, Some(&mut || RANDOM_AND_TIME)).map(drop)
+            recover_survivor_on(&open(disk)?, &reports, &[], Some(&mut || RANDOM_AND_TIME))
+                .map(drop)
         })
     };
     sweep(5, &disks, operation, |hosts| assert_recovered(&disks, hosts));

@@ -162,7 +162,9 @@ impl Simulator {
                 if !is_lost || self.hosts[host].folder.copy.is_some() {
                     continue;
                 }
+                let is_learner = roster.members().any(|m| place(m) == host && m.never_votes);
                 match self.random.next() % 8 {
+                    0 if is_learner => self.add_as_learner(group, host),
                     0 | 1 => self.add_member(group, host),
                     2 => self.readd(group, host),
                     _ => {}

@@ -116,7 +116,13 @@ impl Simulator {
 
     /// Adds a host as a learner. It stays a learner until `add_member` is called for it.
     pub(super) fn add_learner(&mut self, group: usize) {
-        let (Some(at), Some(new)) = (self.caller(group), self.outsider(group)) else { return };
+        if let Some(new) = self.outsider(group) {
+            self.add_as_learner(group, new);
+        }
+    }
+
+    pub(super) fn add_as_learner(&mut self, group: usize, new: usize) {
+        let Some(at) = self.caller(group) else { return };
         trace!(self, "operator: adds host {} to group {} as a learner", new + 1, group + 1);
         let (host, address) = (new as u64 + 1, address_text(self.world.hosts[new].address));
         self.begin(at, group, Call::Other, OperationKind::AddLearner { host, address });

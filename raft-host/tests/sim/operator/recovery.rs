@@ -125,16 +125,24 @@ impl Simulator {
     }
 
     /// Runs the quorum recovery separately on each surviving host's data folder. Each recovery call
-    /// gets the reports that describe the data folders of all surviving hosts.
+    /// gets the reports that describe the data folders of all surviving hosts. Sometimes the groups
+    /// are recovered one by one, unless an old copy would drop the later ones.
     fn recover_apart(&mut self, hosts: usize) -> Vec<Continued> {
         let inspect = |host| done(inspect_survivor_on(&self.open_folder(host)));
         let reports: Vec<String> = hosts_in(hosts).map(inspect).collect();
         let reports: Vec<&str> = reports.iter().map(String::as_str).collect();
         let mut continued = Vec::new();
-        for host in hosts_in(hosts) {
+        let is_reported = |id: &u64| reports.concat().contains(&format!("\ngroup {id} "));
+        let groups: Vec<u64> = (1..=GROUPS as u64).filter(is_reported).collect();
+        let is_one_by_one = groups.len() == GROUPS
+            && !reports.concat().contains("old-copy yes")
+            && self.random.percent(50);
+        let choices = if is_one_by_one { groups.chunks(1).collect() } else { vec![&[][..]] };
+        for (chosen, host) in choices.iter().flat_map(|it| hosts_in(hosts).map(move |h| (it, h))) {
             let folder = self.open_folder(host);
             let mut random_and_time = || (self.random.next(), FIRST_DATE + self.world.now);
-            let plan = done(recover_survivor_on(&folder, &reports, Some(&mut random_and_time)));
+            let plan =
+                done(recover_survivor_on(&folder, &reports, chosen, Some(&mut random_and_time)));
             let steps = plan.steps.iter().filter(|step| step.action == RecoveryAction::Continue);
             continued.extend(steps.map(|it| Continued { group: it.group, host, last: it.last }));
         }

@@ -550,7 +550,11 @@ impl Proposals {
     }
 
     /// Fails each queued command for which `refusal` returns an error.
-    fn refuse_queued(&mut self, out: &mut Outbox, refusal: impl Fn(&Proposal) -> Option<Error>) {
+    pub(crate) fn refuse_queued(
+        &mut self,
+        out: &mut Outbox,
+        refusal: impl Fn(&Proposal) -> Option<Error>,
+    ) {
         self.queue.retain(|proposal| {
             let Some(error) = refusal(proposal) else { return true };
             self.queued_bytes -= proposal.bytes();

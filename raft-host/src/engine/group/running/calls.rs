@@ -33,11 +33,12 @@ impl Running {
             }
             _ => {}
         }
-        self.calls.waits.push(wait);
         // Check whether the new call can complete right away. That check scans all waiting calls,
         // and many `watch_leadership` calls may be waiting. A new watch cannot complete yet if its
         // caller already knows the current leadership state. So skip the scan in that case.
-        if wait.until != Until::LeadershipChanges(self.watched_term()) {
+        let may_be_over = wait.until != Until::LeadershipChanges(self.watched_term());
+        self.calls.waits.push(wait);
+        if may_be_over {
             self.pursue_waits(context);
         }
         Ok(())
@@ -89,6 +90,33 @@ impl Running {
             watched_term: self.watched_term(),
         };
         self.calls.waits.finish(&mut context.out, |wait| wait.outcome(&facts));
+    }
+
+    /// Fails the calls that wait for a host that has refused its invitation. Only the leader
+    /// receives the refusal, so it tells the other members.
+    pub(super) fn on_refusal(
+        &mut self,
+        sender: Endpoint,
+        id: MemberId,
+        reason: &str,
+        context: &mut Context,
+    ) {
+        let Some(Member { host, address: Some(address), .. }) = self.members().get(id) else {
+            return;
+        };
+        let refusing = *host;
+        if self.is_leader() {
+            // Another machine with the same host id may have been invited.
+            if context.peers.directory.who_is_at(refusing, address) != Some(Ok(sender.folder)) {
+                return;
+            }
+            let answer = GroupFrame::InviteAnswer { member: id, refusal: Some(reason.to_owned()) };
+            self.send_to_others(&answer, context);
+        }
+        self.calls.waits.finish(&mut context.out, |wait| {
+            matches!(wait.until, Until::HasRole { host, .. } if host == refusing)
+                .then(|| Err(Error::not_accepted(format!("host {refusing} cannot join: {reason}"))))
+        });
     }
 
     pub(super) fn ask_for_confirmation(&self, voter: &Member, context: &mut Context) {
@@ -210,8 +238,8 @@ impl Running {
                      folders, or else stop all hosts and call recover_lost_quorum"
                 }
                 _ if has_disagreement => {
-                    "no leader: the members disagree about a skipped command. Empty the folders of \
-                     the minority, and add them again"
+                    "no leader: the members disagree about a skipped command. Move the folders of \
+                     the minority aside, and add those hosts again"
                 }
                 _ => "no leader",
             };

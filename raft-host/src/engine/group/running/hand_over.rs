@@ -89,7 +89,7 @@ impl Running {
     pub(super) fn must_hand_over(&self, context: &Context) -> bool {
         self.is_closing
             || context.is_closing
-            || self.calls.waits.any(|until| until == Until::AnotherLeads)
+            || self.calls.waits.any(|until| *until == Until::AnotherLeads)
     }
 
     /// Whether a leadership transfer is wanted. While this is true, the group must keep ticking

@@ -42,6 +42,9 @@ impl Running {
                 self.timers.propose_after = context.now() + context.tick();
             }
             GroupFrame::InviteAnswer { member, refusal } => {
+                if let Some(reason) = &refusal {
+                    self.on_refusal(sender.endpoint, member, reason, context);
+                }
                 self.with_invitations(context, |invitations, group, _| {
                     invitations.on_answer(sender.endpoint, member, refusal, group)
                 });
@@ -117,7 +120,7 @@ impl Running {
         let refusal = if tag != self.tag {
             let reason = format!(
                 "host {} is a member of another cluster's group {}. If the host created that \
-                 group by mistake, empty the host's data folder, and restart the host with a \
+                 group by mistake, move the host's data folder aside, and restart the host with a \
                  `members` option that does not list its own id",
                 context.host(),
                 tag.group
@@ -224,7 +227,7 @@ impl Running {
                 let host = sender.host;
                 let reason = format!(
                     "host {host} sends messages as member {id}, but does not run on that member's \
-                     folder. If its disk was lost, empty the folder and add the host again"
+                     folder. If its disk was lost, move the folder aside and add the host again"
                 );
                 self.warn(context, reason);
             }

@@ -38,6 +38,9 @@ impl Running {
     pub(crate) fn tick(&mut self, context: &mut Context) -> Result<(), Failure> {
         self.check_own_member(context)?;
         self.tick_health(context);
+        if context.peers.is_joining && self.own_health(context).is_ready() {
+            context.peers.is_joining = false;
+        }
         self.tick_hand_over(context)?;
         self.register(context);
         self.propose_later_entry(context);
