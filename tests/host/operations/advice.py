@@ -8,6 +8,7 @@ import shlex
 import shutil
 import subprocess
 from pathlib import Path
+from unittest.mock import patch
 
 from cluster import Ledger, ask
 from processes import wait_until
@@ -24,6 +25,14 @@ def commands(text: str, verb: str) -> list[str]:
     return re.findall(rf"(?:`|^ +)(raftcore {verb} [^`\n]+)", text, re.MULTILINE)
 
 
+def write(command: str) -> None:
+    wait_until("a write", lambda: ask(1, command)[0] == "ok")
+
+
+def wait_for_data(host: int, group: int) -> None:
+    wait_until("the data", lambda: "1:paid" in ask(host, f"in {group} list"))
+
+
 class Advice(Ledger):
     def setUp(self) -> None:
         super().setUp()
@@ -32,7 +41,7 @@ class Advice(Ledger):
         self.tool("members", "add", self.data(1), 2, self.addresses[2], "-g", 2, "--learner")
         self.ready(*HOSTS)
         for group in VOTERS:
-            wait_until("a write", lambda group=group: ask(1, f"in {group} add paid")[0] == "ok")
+            write(f"in {group} add paid")
 
     def open(self, *hosts: int, first_start: str = "auto") -> None:
         for host in hosts:
@@ -72,8 +81,7 @@ class Advice(Ledger):
 
             wait_until(f"the members of group {group}", has_members)
             for host, _ in expected:
-                read = f"in {group} list"
-                wait_until("the data", lambda host=host, read=read: "1:paid" in ask(host, read))
+                wait_for_data(host, group)
             self.tool("verify", self.data(1), "-g", group)
 
     def lose_the_quorum_of_group_1(self) -> None:
@@ -132,7 +140,7 @@ class Advice(Ledger):
     def test_the_snapshots_of_a_damaged_last_survivor_are_restored(self) -> None:
         self.tool("snapshot", self.data(1))
         for key in ("needle", "later"):
-            wait_until("a write", lambda key=key: ask(1, f"add {key}")[0] == "ok")
+            write(f"add {key}")
         self.destroy(2, 3, 4, 5)
         self.cluster.stop(1)
         for path in self.data(1).glob("*.log"):
@@ -178,15 +186,13 @@ class OldAddresses(Ledger):
         self.found(1, 2, 3)
         self.cluster.stop(1)
         copy = shutil.copytree(self.data(1), self.folder / "copy")
-        original, addresses = self.data, self.addresses
-        self.data = lambda _: copy
-        self.addresses = {host: f"127.0.1.{host}:7200" for host in addresses}
-        for _ in range(2):
-            self.start(1, cluster="staging")
-            self.running[1].wait()
-            self.cluster.stop(1)
+        others = {host: f"127.0.1.{host}:7200" for host in self.addresses}
+        with patch.object(self, "data", return_value=copy), patch.dict(self.addresses, others):
+            for _ in range(2):
+                self.start(1, cluster="staging")
+                self.running[1].wait()
+                self.cluster.stop(1)
         self.assertIn("restore a backup instead", self.cluster.log(1))
-        self.data, self.addresses = original, addresses
         self.start(1)
         self.check()
 
