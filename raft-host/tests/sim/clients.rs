@@ -328,6 +328,7 @@ impl Simulator {
     pub(crate) fn take_answer(&mut self, host: usize, call: u64, answer: Answer) {
         let Some((_, group, call, began)) = self.clients.calls.remove(&call) else { return };
         let number = |bytes: &[u8]| u64::from_le_bytes(bytes.try_into().expect("eight bytes"));
+        let is_refused_by_overload = answer.is_err() && self.is_in_overload();
         let is_session = matches!(call, Call::InSession(_));
         match call {
             Call::Write { .. } => self.check_service(host, group, (Access::Write, began), &answer),
@@ -402,8 +403,8 @@ impl Simulator {
             _ => {}
         }
         // Some clients make their next call immediately, in the same iteration of the host's event
-        // loop.
-        if !is_session && self.random.percent(30) {
+        // loop. Those that an overload has refused do not, or it would last beyond its end.
+        if !is_session && !is_refused_by_overload && self.random.percent(30) {
             self.call_at_random(host);
         }
     }

@@ -153,6 +153,12 @@ impl Simulator {
         }
     }
 
+    /// Whether an overload runs, or its commands may still be queued.
+    pub(crate) fn is_in_overload(&self) -> bool {
+        let episode = self.episode.as_ref();
+        episode.is_some_and(|it| it.feature == Feature::Overload && self.world.now < it.from)
+    }
+
     /// Starts an episode (a long-lasting fault). The group gets `time` to adapt, and then its
     /// behaviour is checked for the duration `span`.
     fn watch_after(&mut self, feature: Feature, time: u64, span: u64) -> &mut Episode {
