@@ -145,7 +145,7 @@ def test_without_a_quorum_a_call_times_out_and_names_the_unresponsive_hosts(clus
     while True:
         with pytest.raises((raft.NotAccepted, raft.OutcomeUnknown)) as caught:
             cluster.groups[1].propose("b", timeout=0.5)
-        assert caught.value.silent == (2, 3)
+        assert caught.value.silent == (2, 3), caught.value
         if caught.type is raft.NotAccepted:
             break
     with pytest.raises(raft.NotAccepted):

@@ -260,7 +260,7 @@ MISTAKES = [
      "self.fixed_cost.min(wait * 0)"),
     ("lost commands still count towards the limit on commands in flight",
      "overload::busy_group_accepts_commands", "group/running/calls.rs",
-     "else if self.health.keeps_up()", "else if false"),
+     "else if self.health.keeps_up() &&", "else if false &&"),
     ("a new leader wrongly treats a departing voter as lagging before it has heard from it",
      "health::new_leader_rejects_a_removal", "membership/changes.rs",
      "self.is_removal_overdue && !is_ready", "!is_ready"),

@@ -58,6 +58,18 @@ fn excess_commands_in_an_overload_are_refused_before_their_timeout_and_reads_con
 }
 
 #[test]
+fn a_queued_command_that_is_refused_without_a_majority_names_the_silent_hosts() {
+    let mut engines = slow_group();
+    let last = *engines.propose_many(1, "x", 20_000).last().unwrap();
+    // The leader has not yet stepped down when the queue is refused.
+    engines.run(CALL_TIMEOUT * 3 / 4 - ELECTION_TIMEOUT - TICK);
+    (2..=3).for_each(|host| engines.stop(host));
+    let error = engines.wait(last).unwrap_err();
+    assert_eq!((error.kind, &error.silent[..]), (ErrorKind::NotAccepted, &[2, 3][..]), "{error}");
+    assert!(error.to_string().contains("no majority responds"), "{error}");
+}
+
+#[test]
 fn members_stay_ready_while_all_hosts_are_overloaded() {
     let (mut engines, mut calls) = (slow_group(), Vec::new());
     for tick in 0..200 {

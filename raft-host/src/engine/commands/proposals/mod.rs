@@ -522,16 +522,21 @@ impl Proposals {
     /// Refuses the commands that have waited behind others for three quarters of their timeout.
     /// Sent any later, they would risk an unknown outcome. Also refuses those that later commands
     /// have overtaken.
-    pub(crate) fn refuse_late(&mut self, now: Duration, why: &str, out: &mut Outbox) {
+    pub(crate) fn refuse_late(
+        &mut self,
+        now: Duration,
+        late: impl Fn() -> Error,
+        out: &mut Outbox,
+    ) {
         if self.queue.len() <= self.room().0 {
             return;
         }
         let last_applied = self.last_applied;
         self.refuse_queued(out, |it| {
             let is_late = it.deadline.saturating_sub(now) <= now.saturating_sub(it.began) / 3;
-            let reason = if it.number < last_applied { OVERTAKEN } else { why };
-            (!it.is_urgent() && (is_late || it.number < last_applied))
-                .then(|| Error::not_accepted(reason))
+            let is_overtaken = it.number < last_applied;
+            (!it.is_urgent() && (is_late || is_overtaken))
+                .then(|| if is_overtaken { Error::not_accepted(OVERTAKEN) } else { late() })
         });
     }
 
@@ -659,7 +664,7 @@ mod tests {
         assert!(!proposals.is_waiting());
         proposals.take_callers(&Part::check(&later).unwrap(), &mut out).unwrap();
         assert!(!proposals.is_waiting());
-        proposals.refuse_late(Duration::ZERO, "late", &mut out);
+        proposals.refuse_late(Duration::ZERO, || Error::not_accepted("late"), &mut out);
         assert!(matches!(out.answers(), [(8, Err(Error { kind: ErrorKind::NotAccepted, .. }))]));
     }
 

@@ -201,14 +201,17 @@ impl Running {
             .collect();
         let has_leader = self.leader().is_some();
         if has_leader {
-            let why = if self.health.keeps_up() {
+            let why = if !self.is_majority(|voter| !silent.contains(&voter.host.0)) {
+                "no majority responds, and the command has waited for most of its timeout"
+            } else if self.health.keeps_up() {
                 "commands arrive faster than the group commits and applies them, and this one has \
                  waited for most of its timeout: retry after a pause"
             } else {
                 "this member's state machine is behind, and the command has waited for most of its \
                  timeout: retry after a pause, or on a member that is ready"
             };
-            self.calls.proposals.refuse_late(context.now(), why, &mut context.out);
+            let late = || context.peers.timeout_error(ErrorKind::NotAccepted, why, silent.clone());
+            self.calls.proposals.refuse_late(context.now(), late, &mut context.out);
         }
         let is_quorum_lost = self.is_quorum_lost(context);
         let has_disagreement = self.voters().any(|voter| self.skips.disagrees_with(voter.id));
