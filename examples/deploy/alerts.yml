@@ -65,6 +65,13 @@ groups:
         annotations:
           summary: "A member of group {{ $labels.group }} has lost its disk: add it again"
 
+      # Request ids expire only when commands are applied, so an idle group's ratio stays high.
+      - alert: RaftcoreRequestIdsFill
+        expr: raftcore_host_request_ids_ratio > 0.8 and changes(raftcore_host_applied_index[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} will soon refuse request ids: raise max_request_bytes"
+
       # This alert uses the leader's metrics, because a host exports no metrics for a group that it
       # has not opened.
       - alert: RaftcoreMemberNotRunning

@@ -145,6 +145,23 @@ tests:
             exp_annotations:
               summary: "A member of group 1 has lost its disk: add it again"
 
+  - name: request ids fill their table, and then the group becomes idle
+    interval: 1m
+    input_series:
+      - series: 'raftcore_host_request_ids_ratio{group="1"}'
+        values: 0.5 0.7 0.9x10
+      - series: 'raftcore_host_applied_index{group="1"}'
+        values: 10 20 30x10
+    alert_rule_test:
+      - {eval_time: 1m, alertname: RaftcoreRequestIdsFill}
+      - eval_time: 2m
+        alertname: RaftcoreRequestIdsFill
+        exp_alerts:
+          - exp_labels: {severity: warning, group: "1"}
+            exp_annotations:
+              summary: "Group 1 will soon refuse request ids: raise max_request_bytes"
+      - {eval_time: 10m, alertname: RaftcoreRequestIdsFill}
+
   - name: a member is behind, and another lacks only a leader
     interval: 1m
     input_series:

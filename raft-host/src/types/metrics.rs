@@ -93,7 +93,10 @@ impl Metrics {
         gauge("commands", "Commands applied since the group was created.", |it| it.commands)?;
         gauge("lost_members", "Members that have lost their disk.", |it| {
             it.members.iter().filter(|member| member.is_lost).count() as u64
-        })
+        })?;
+        let help = "Size of the table of request ids, as a fraction of max_request_bytes.";
+        let line = |it: &Status| (format!("{{group=\"{}\"}}", it.group), it.request_ids_ratio);
+        put(f, "request_ids_ratio", "gauge", help, self.groups.iter().map(line))
     }
 
     fn put_members(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

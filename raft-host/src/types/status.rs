@@ -46,6 +46,8 @@ pub struct Status {
     pub failed_command: Option<u64>,
     /// The indexes of the commands that an operator has skipped.
     pub skipped_commands: Vec<u64>,
+    /// The size of the table of request ids, as a fraction of this host's `max_request_bytes`.
+    pub(crate) request_ids_ratio: f64,
 }
 
 impl Status {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use raftcore_host::{ErrorDetail, ErrorKind, Host};
 
-use crate::probe::{Controls, commands, kind};
+use crate::probe::{Controls, PROBES, commands, kind};
 use crate::support::{Cluster, wait_for};
 
 #[test]
@@ -74,6 +74,22 @@ fn a_full_request_id_table_refuses_new_ids_and_keeps_the_existing_ones() {
     assert!(error.reason.contains("max_request_bytes"), "{error}");
     (1..refused).for_each(|number| assert_eq!(request(number), Ok(number.to_string().into())));
     assert_eq!(commands(&group).split(' ').count() as u64, refused - 1);
+}
+
+#[test]
+fn a_metric_and_a_warning_show_the_table_fill_before_it_refuses() {
+    // An id of 49 bytes with a result of one byte counts as 250 bytes.
+    let cluster = Cluster::founded_with(&[1], |options| options.max_request_bytes = 2500);
+    let group = cluster.probe(1).group;
+    let fill = |numbers: std::ops::Range<u64>, ratio: &str| {
+        numbers.for_each(|it| drop(group.propose_once(format!("{it:049}"), "x").unwrap()));
+        let line = format!("raftcore_host_request_ids_ratio{{group=\"{PROBES}\"}} {ratio}\n");
+        wait_for(&line, || cluster.hosts[&1].0.metrics().to_string().contains(&line));
+    };
+    fill(0..5, "0.5");
+    assert!(!cluster.told().concat().contains("request ids"));
+    fill(5..9, "0.9");
+    cluster.wait_for_event("request ids is over 80 % full");
 }
 
 #[test]

@@ -66,7 +66,7 @@ impl Application {
             time: state.time,
             term: 0,
             sessions: std::mem::take(&mut state.sessions),
-            requests: std::mem::take(&mut state.requests),
+            requests: state.requests.lend(),
             results: Vec::new(),
             has_member_requests: false,
             to_digest: None,

@@ -55,6 +55,15 @@ fn bytes_of(id: &[u8], request: &Request) -> u64 {
 }
 
 impl Requests {
+    pub(crate) const fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Moves the table out while commands are applied. Its size stays, for the metrics.
+    pub(crate) fn lend(&mut self) -> Self {
+        std::mem::replace(self, Self { bytes: self.bytes, ..Self::default() })
+    }
+
     /// Forgets the request ids that expired before `time`.
     pub(crate) fn expire(&mut self, time: u64) {
         while self.by_expiry.first().is_some_and(|(expires, _)| *expires < time)

@@ -77,6 +77,11 @@ impl Running {
         if self.applied.state.machine_version != version {
             context.publish(self.status(context));
         }
+        if self.request_ids_ratio(context) > 0.8 {
+            let reason = "the table of request ids is over 80 % full, and will refuse new ids: \
+                          raise `max_request_bytes`, or shorten `request_window`";
+            self.warn(context, reason);
+        }
         context.out.publish_applied(self.tag.group, applied, commands);
         // Free the applied entries now, so that the next entries reuse their memory while it is
         // still in the CPU cache.

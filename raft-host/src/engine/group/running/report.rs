@@ -74,8 +74,14 @@ impl Running {
             is_resting: self.rest.is_resting(),
             machine_version: self.applied.state.machine_version,
             skipped_commands: self.skips.commands().to_vec(),
+            request_ids_ratio: self.request_ids_ratio(context),
             ..Status::default()
         }
+    }
+
+    pub(super) fn request_ids_ratio(&self, context: &Context) -> f64 {
+        let bytes = self.applied.state.requests.bytes();
+        bytes as f64 / context.settings.options.max_request_bytes as f64
     }
 
     fn is_shown_as_voter(&self, member: &Member) -> bool {
