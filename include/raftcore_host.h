@@ -832,9 +832,10 @@ raftcore_status raftcore_group_index(const raftcore_group *group,
                                      raftcore_error *error);
 
 /// Waits until this member has applied every command that any member acknowledged before this call.
-/// Writes the index of the last applied command to out, which may be NULL. An application that
-/// reads its own database directly calls this first. The call waits for timeout_ms at most; 0
-/// selects the host's default timeout. Fails as raftcore_group_read does.
+/// Writes the index of the last applied command to out, which may be NULL. A second connection to
+/// the state machine's database does not see those commands until they are persisted. The call
+/// waits for timeout_ms at most; 0 selects the host's default timeout. Fails as raftcore_group_read
+/// does.
 raftcore_status raftcore_group_barrier(raftcore_group *group,
                                        uint32_t timeout_ms,
                                        uint64_t *out,

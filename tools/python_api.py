@@ -37,7 +37,16 @@ that its `apply` takes and returns. A default of `...` is set by the native modu
 [The options of a host](../host-options.md) have a page of their own.
 """
 
-MODULES = ("", "codecs", "aio", "threading", "testing", "testing.plugin", "testing.stateful")
+MODULES = (
+    "",
+    "codecs",
+    "sqlite",
+    "aio",
+    "threading",
+    "testing",
+    "testing.plugin",
+    "testing.stateful",
+)
 SECTIONS = ("The host", "The core", "Exceptions", "Testing")
 # These names are listed first within their module and section of the reference page.
 FIRST = (
@@ -74,7 +83,7 @@ class Item:
             return "Testing"
         if parts[0] == "_errors.py":
             return "Exceptions"
-        return "The host" if parts[0] in ("_host", "codecs.py") else "The core"
+        return "The host" if parts[0] in ("_host", "codecs.py", "sqlite.py") else "The core"
 
     def doc(self, node: ast.stmt) -> str:
         """Returns the docstring of `node`, which is either this API item or one of its members."""

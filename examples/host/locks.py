@@ -1,4 +1,8 @@
-"""A lock service with leases. Start `locks.py ID HTTP_PORT ADDRESS...` once for each address."""
+"""A lock service with leases. Start `locks.py ID HTTP_PORT ADDRESS...` once for each address.
+
+`tools/python-env` installs its dependencies. To take a lock:
+`curl -X PUT -H 'Idempotency-Key: 1' 'http://127.0.0.1:8001/locks/door?owner=ann&seconds=30'`
+"""
 
 import argparse
 import asyncio

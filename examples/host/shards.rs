@@ -21,7 +21,7 @@ struct Shard {
     values: BTreeMap<String, String>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 enum Command {
     Put { key: String, value: String },
 }

@@ -53,6 +53,17 @@ inline void warn_of_unpaired(const char *name, function_kind kind, const char *o
                  name, other);
 }
 
+/// Warns if the state machine overrides only one of `persist` and `persisted`.
+inline void warn_of_half(const char *name, function_kind kind, const char *other,
+                         function_kind other_kind) noexcept
+{
+    if (kind != function_kind::overriding || other_kind != function_kind::inherited) return;
+    std::fprintf(stderr,
+                 "raftcore: the state machine has %s but no %s, so each start applies stored "
+                 "commands again: override %s too\n",
+                 name, other, other);
+}
+
 #define RAFTCORE_CHECK_FUNCTION(name) \
     const function_kind name = kind_of<Machine>( \
         [](auto *it) -> decltype(&std::remove_pointer_t<decltype(it)>::name) { return {}; }); \
@@ -77,6 +88,8 @@ template <class Machine> void check_functions() noexcept
     RAFTCORE_CHECK_FUNCTION(state_digest);
     warn_of_unpaired("on_deadline", on_deadline, "next_deadline", next_deadline);
     warn_of_unpaired("persist", persist, "is_durable", is_durable);
+    warn_of_half("persist", persist, "persisted", persisted);
+    warn_of_half("persisted", persisted, "persist", persist);
 }
 
 #undef RAFTCORE_CHECK_FUNCTION

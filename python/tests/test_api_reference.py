@@ -22,7 +22,7 @@ def test_the_api_reference_page_is_up_to_date():
     subprocess.run([sys.executable, ROOT / "tools/python_api.py", "--check"], check=True)
 
 
-@pytest.mark.parametrize("suffix", ["", ".aio", ".threading", ".codecs", ".testing"])
+@pytest.mark.parametrize("suffix", ["", ".aio", ".threading", ".codecs", ".sqlite", ".testing"])
 def test_every_public_name_and_member_is_listed_with_its_docstring(suffix):
     module = importlib.import_module("raftcore" + suffix)
     for name in module.__all__:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"math/rand/v2"
 	"os"
 	"strings"
 	"testing"
@@ -45,6 +46,17 @@ func (l *lease) NextDeadline() time.Time  { return l.Until }
 func (l *lease) OnDeadline(host.At) error { *l = lease{}; return nil }
 
 // ANCHOR_END: machine
+
+func TestTheLeaseAgreesUnderFaults(t *testing.T) {
+	newLease := func(uint64) *lease { return &lease{} }
+	simulation := host.SimulateTyped(t, host.SimulationOptions[*lease]{Seed: 1}, newLease)
+	client := func(group *host.TypedGroup[*lease, acquire, token], random *rand.Rand) {
+		_, _ = group.Propose(t.Context(), acquire{fmt.Sprint(random.IntN(2)), time.Second})
+	}
+	if err := simulation.Run(40, client); err != nil {
+		t.Fatal(err)
+	}
+}
 
 func TestTheLeaseSavesTheSameBytesInEveryTimeZone(t *testing.T) {
 	saved := func(zone *time.Location) string {

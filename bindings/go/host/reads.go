@@ -98,8 +98,8 @@ func (g *Group) Index() (uint64, error) {
 }
 
 // Barrier waits until this member has applied every command that any member acknowledged before
-// this call, and returns [Group.Index]. Call Barrier before reading the application's own database
-// directly.
+// this call, and returns [Group.Index]. A second connection to the state machine's database does
+// not see those commands until they are persisted: use [ReadTyped] or [Group.Read] instead.
 func (g *Group) Barrier(ctx context.Context) (uint64, error) {
 	return wait(ctx, g.host, func() *Pending[uint64] { return g.BarrierAsync(ctx) })
 }

@@ -1,8 +1,12 @@
 package main
 
 import (
+	"math/rand/v2"
+	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/raftcore/raftcore/bindings/go/host"
 )
 
 func TestRestoreReplacesTheState(t *testing.T) {
@@ -14,5 +18,17 @@ func TestRestoreReplacesTheState(t *testing.T) {
 	err := restored.Restore(strings.NewReader(saved.String()))
 	if err != nil || len(restored) != 1 || string(restored["tea"]) != "green" {
 		t.Errorf("%q, %v", restored, err)
+	}
+}
+
+func TestTheMembersAgreeUnderFaults(t *testing.T) {
+	newStore := func(uint64) store { return store{} }
+	simulation := host.SimulateTyped(t, host.SimulationOptions[store]{Seed: 1}, newStore)
+	client := func(group *host.TypedGroup[store, change, struct{}], random *rand.Rand) {
+		n := random.IntN(20)
+		_, _ = group.Propose(t.Context(), change{strconv.Itoa(n % 3), []byte{byte(n)}, n > 15})
+	}
+	if err := simulation.Run(60, client); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -36,6 +36,7 @@ __all__ = [
     "_decode",
     "_encode",
     "_encode_state",
+    "_is_in_callback",
     "_restore_backup",
     "inspect_survivor",
     "recover_lost_quorum",
@@ -61,6 +62,7 @@ class _Writable(Protocol):
     def write(self, data: bytes, /) -> int | None: ...
 
 def _before_exit() -> None: ...
+def _is_in_callback() -> bool: ...
 def _encode(value: object) -> bytes: ...
 def _encode_state(
     state: object, format_version: int | None = None, codec: Codec | None = None

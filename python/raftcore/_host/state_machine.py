@@ -35,6 +35,8 @@ class StateMachine:
 
     # The prefix `_raftcore_` avoids collisions with the attributes of subclasses.
     _raftcore_codec: ClassVar[Codec | None] = None
+    # Whether this is a `raftcore.sqlite.Database`, whose `state_digest` works before `persist`.
+    _raftcore_is_sqlite: ClassVar[bool] = False
 
     def __init_subclass__(cls, codec: Codec | None = None, **others: Any) -> None:
         super().__init_subclass__(**others)
@@ -151,11 +153,21 @@ class StateMachine:
         """
         return None
 
+    def _raftcore_apply(self, command: Any, at: At) -> Any:
+        return self.apply(command, at)
+
     def _raftcore_on_deadline(self, at: At) -> None:
         self.on_deadline(at)
 
     def _raftcore_on_version(self, version: int) -> None:
         self.on_version(version)
+
+    def _raftcore_before_restore(self, version: int) -> None:
+        self._raftcore_on_version(version)
+
+
+def overrides(machine: StateMachine, name: str) -> bool:
+    return getattr(type(machine), name) is not getattr(StateMachine, name) or name in vars(machine)
 
 
 def supported_version(machine: StateMachine) -> int:
@@ -258,6 +270,12 @@ def check(machine: object) -> None:
     for names in (("apply",), ("save", "save_to"), ("restore", "restore_from")):
         if all(getattr(kind, name) is getattr(StateMachine, name) for name in names):
             raise TypeError(f"{kind.__qualname__} has no method {names[0]}")
+    missing = [it for it in ("persist", "persisted") if not overrides(machine, it)]
+    if len(missing) == 1:
+        log_warning(
+            f"{kind.__qualname__} has no method {missing[0]}, so each start applies stored "
+            "commands again: implement both persist and persisted"
+        )
     # Check only the methods that the host will call. For example, the host ignores `save` if the
     # class defines `save_to`, so the application may use the name `save` for another purpose.
     own = {it for it in _METHODS if getattr(kind, it) is not getattr(StateMachine, it)}

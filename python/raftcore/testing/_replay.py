@@ -108,7 +108,7 @@ def _apply(machine: StateMachine, data: bytes | None, at: At) -> tuple[str, str]
     command = _decode(data, codec=machine._raftcore_codec)
     shown = describe(command)
     try:
-        return shown, describe(machine.apply(command, at))
+        return shown, describe(machine._raftcore_apply(command, at))
     except Rejected as rejection:
         return shown, f"rejected: {describe(rejection.reason)}"
 
@@ -125,13 +125,17 @@ def main() -> None:
     with contextlib.redirect_stdout(sys.stderr):
         machine = Context().run(_load(name))
         digest: Callable[[Any], object] | None = digest_name and _load(digest_name)
+        Context().run(machine.persisted)
+        is_compared = digest or is_saved_compared
         in_force = 1
         # As on a real host, each state machine call begins with an empty `contextvars` context.
         for index, when, term, data, version in history:
             if version > in_force:
                 Context().run(machine._raftcore_on_version, in_force := version)
             command, result = Context().run(_apply, machine, data, At(index, when, term))
-            is_compared = digest or is_saved_compared
+            if is_saved_compared:
+                # As on a host, a durable state machine persists before it is saved.
+                Context().run(machine.persist, b"replay")
             state = Context().run(describe_state, machine, digest) if is_compared else ""
             rows.append((index, command, result, state))
     print("\n" + json.dumps(rows))

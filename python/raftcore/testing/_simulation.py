@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import atexit
 import contextlib
+import gc
 import random
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
@@ -11,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
 from .._errors import NotAccepted, OutcomeUnknown, Rejected, StoppedError
 from .._host.native import _Simulation
 from .._host.replicated import ReplicatedObject
-from .._host.state_machine import StateMachine, check
+from .._host.state_machine import StateMachine, check, overrides
 from ._replay import NotReplayed, first_difference
 from ._states import describe, describe_state, reorder_sets
 
@@ -58,6 +59,7 @@ class _Observer:
         self._member = member
         self._digest = simulation._digest
         self._history = simulation._history
+        self.has_own_digest = self._digest is not None or machine._raftcore_is_sqlite
 
     def prepare(self, command: bytes | None, at: tuple[int, float, int], version: int) -> None:
         self._history.setdefault(at[0], (*at, command, version))
@@ -119,8 +121,7 @@ class Simulation(Generic[_Machine]):
         _open.add(self._native)
 
     def _start(self, member: int) -> _Observer:
-        # Release the previous state machine first: it may hold a database open.
-        self._machines.pop(member, None)
+        self._release(member)
         try:
             machine = self._make(member) if self._pass_member else self._make()
             check(machine)
@@ -129,6 +130,16 @@ class Simulation(Generic[_Machine]):
             raise
         self._machines[member] = machine
         return _Observer(self, member, machine)
+
+    def _release(self, member: int) -> None:
+        """End a member's previous state machine, as the end of its process would."""
+        machine: Any = self._machines.pop(member, None)
+        if machine is not None and machine._raftcore_is_sqlite:
+            machine.close()
+        elif machine is not None and overrides(machine, "persist"):
+            # A reference cycle may keep its database open. Every sqlite3 connection has one.
+            del machine
+            gc.collect()
 
     def group(self, member: int) -> Group[_Machine]:
         """Return a member's `Group` handle. Calls on the handle raise StoppedError after that
@@ -215,7 +226,8 @@ class Simulation(Generic[_Machine]):
         self._needs_check = False
         self._native.close()
         _open.discard(self._native)
-        self._machines.clear()
+        for member in list(self._machines):
+            self._release(member)
 
     def __enter__(self) -> Self:
         return self

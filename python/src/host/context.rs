@@ -21,6 +21,7 @@ thread_local! {
     /// The closure that [`run_pending`] calls. It is passed through this variable because Python's
     /// stable ABI can enter a context only through `Context.run`, which takes a Python function.
     static PENDING: Cell<Option<Call<'static>>> = const { Cell::new(None) };
+    static IS_IN_CALLBACK: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Runs a Python callback on a host thread, with the GIL held and in a new, empty
@@ -47,7 +48,7 @@ pub(super) fn in_new_context<'py, T>(
         let mut call = || result = act.take().map(|act| act(&context));
         // SAFETY: only the lifetime changes, and `Pending` removes the pointer before `call` ends.
         let call = unsafe { std::mem::transmute::<Call<'_>, Call<'static>>(&raw mut call) };
-        let pending = Pending(PENDING.replace(Some(call)));
+        let pending = Pending(PENDING.replace(Some(call)), IS_IN_CALLBACK.replace(true));
         context.call_method1(pyo3::intern!(py, "run"), (function,))?;
         drop(pending);
         result.ok_or_else(|| PyRuntimeError::new_err("Context.run did not call its function"))
@@ -55,12 +56,19 @@ pub(super) fn in_new_context<'py, T>(
     run().map_err(|error: PyErr| io::Error::other(error.to_string()))
 }
 
-/// Restores the previous value of `PENDING` when dropped.
-struct Pending(Option<Call<'static>>);
+/// Whether this thread is running a callback of a host.
+#[pyfunction]
+pub(crate) fn _is_in_callback() -> bool {
+    IS_IN_CALLBACK.get()
+}
+
+/// Restores the previous values of `PENDING` and `IS_IN_CALLBACK` when dropped.
+struct Pending(Option<Call<'static>>, bool);
 
 impl Drop for Pending {
     fn drop(&mut self) {
         PENDING.set(self.0);
+        IS_IN_CALLBACK.set(self.1);
     }
 }
 

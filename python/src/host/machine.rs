@@ -80,7 +80,10 @@ impl From<Place> for At {
 
 impl Machine {
     pub(super) fn new(object: &Bound<'_, PyAny>, shared: Arc<Shared>) -> PyResult<Self> {
-        let apply = ForkSafe::new(object.getattr("apply")?.unbind());
+        // Other state machines need no wrapper, which would cost a call for each command.
+        let is_sqlite = object.getattr("_raftcore_is_sqlite")?.is_truthy()?;
+        let apply = object.getattr(if is_sqlite { "_raftcore_apply" } else { "apply" })?;
+        let apply = ForkSafe::new(apply.unbind());
         let has_timers = in_python(object.py(), "has_timers", object)?.is_truthy()?;
         let supported = in_python(object.py(), "supported_version", object)?.extract()?;
         shared.values.use_codec_of(object)?;
@@ -333,6 +336,11 @@ impl StateMachine for Machine {
             self.ask_deadline(py)
         })?;
         Ok(())
+    }
+
+    fn on_version_before_restore(&mut self, version: u32) -> io::Result<()> {
+        self.version = version;
+        self.call(|_, object| object.call_method1("_raftcore_before_restore", (version,)).map(drop))
     }
 
     fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {

@@ -30,6 +30,7 @@ use raftcore_host::{Event, Host, Options, binding};
 
 pub(crate) use self::backups::{_restore_backup, Restored};
 use self::calls::{raise, wait_for};
+pub(crate) use self::context::_is_in_callback;
 use self::context::call_back;
 pub(crate) use self::group::{Group, Session};
 use self::guards::{check_may_wait, check_process};

@@ -69,6 +69,11 @@ impl Subject for Tested {
         Some(self.text(|observer| observer.call_method0("digest")))
     }
 
+    fn has_own_digest(&self) -> bool {
+        let asked = call_back(|py| self.observer.getattr(py, "has_own_digest")?.is_truthy(py));
+        matches!(asked, Ok(Ok(true)))
+    }
+
     fn prepare(&mut self, command: Option<&[u8]>, at: At) {
         let _ = call_back(|py| {
             let command = command.map(|command| PyBytes::new(py, command));

@@ -377,6 +377,10 @@ impl Subject for Tested {
         let written = unsafe { write_with("digest", self.digest, self.user_data, &mut bytes) };
         Some(written.map(|()| bytes))
     }
+
+    fn has_own_digest(&self) -> bool {
+        self.digest.is_some()
+    }
 }
 
 /// # Safety

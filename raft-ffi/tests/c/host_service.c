@@ -210,8 +210,35 @@ static void the_leader_works_until_its_group_closes(raftcore_host *host)
     raftcore_group_destroy(group);
 }
 
+static const raftcore_state_machine *new_lease(void *user_data, uint64_t member)
+{
+    static struct lease leases[3];
+    static raftcore_state_machine machine;
+    (void)user_data;
+    leases[member - 1].expires_us = 0;
+    machine = lease_machine(&leases[member - 1]);
+    return &machine;
+}
+
+static void take_lease(void *user_data, raftcore_group *group, uint64_t number)
+{
+    (void)user_data, (void)number;
+    raftcore_group_propose(group, "take", 4, 0, NULL, NULL);
+}
+
+static void the_lease_agrees_under_faults(void)
+{
+    raftcore_simulation_options options = RAFTCORE_SIMULATION_OPTIONS_INIT;
+    raftcore_simulation *simulation = NULL;
+    options.make_machine = new_lease;
+    OK(raftcore_simulation_create(&options, &simulation, &error));
+    OK(raftcore_simulation_run(simulation, 10, take_lease, NULL, &error));
+    raftcore_simulation_destroy(simulation);
+}
+
 int main(void)
 {
+    the_lease_agrees_under_faults();
     raftcore_host *host = alone(0);
     a_lease_expires_without_a_call(host);
     a_failed_timer_stops_the_member(host);

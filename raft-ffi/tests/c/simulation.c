@@ -55,7 +55,6 @@ static raftcore_state_machine new_counter(void)
                                     .finalizer = finalize};
 }
 
-/* ANCHOR: run */
 static const raftcore_state_machine *make_machine(void *user_data, uint64_t member)
 {
     static raftcore_state_machine table;
@@ -81,7 +80,6 @@ static void members_agree_under_faults(void)
     CHECK(raftcore_simulation_run(simulation, 20, client, NULL, NULL) == RAFTCORE_OK);
     raftcore_simulation_destroy(simulation);
 }
-/* ANCHOR_END: run */
 
 static raftcore_simulation *create(void)
 {

@@ -538,6 +538,7 @@ static void misdeclared_state_machine_gets_a_warning(const temporary &root)
     });
     CHECK(said.find("machine_version is ignored") != std::string::npos);
     CHECK(said.find("persist is never called: override is_durable") != std::string::npos);
+    CHECK(said.find("has persist but no persisted") != std::string::npos);
 }
 
 // Existing applications may rely on the following properties of the API's types.

@@ -299,8 +299,18 @@ static void a_typed_group_is_upgraded_and_a_skipped_command_is_a_rejection(host 
     wait_until([&] { return group.state().value().skipped_commands().size() == 1; });
 }
 
+static void the_lease_agrees_under_faults()
+{
+    const auto make = [](uint64_t) { return std::make_shared<lease>(); };
+    auto simulation = raftcore::simulation<lease>::create({/* seed */ 1}, make).value();
+    OK(simulation.run(30, [](raftcore::group &it, uint64_t number) {
+        it.propose(text_codec::encode(take{std::to_string(number % 2), 1000})).ignore();
+    }));
+}
+
 int main()
 {
+    the_lease_agrees_under_faults();
     the_lease_and_its_codec_ignore_the_global_locale();
     const temporary root;
     raftcore::host_options options{1, {{1, "127.0.0.1:0"}}};

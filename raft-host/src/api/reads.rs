@@ -106,8 +106,8 @@ impl Group {
     }
 
     /// Waits until this member has applied every command that any member has acknowledged before
-    /// this call, and returns the [`index`](Self::index). The application can then read its own
-    /// database directly, and see all those commands.
+    /// this call, and returns the [`index`](Self::index). A second connection to the state
+    /// machine's database does not see those commands until they are persisted.
     ///
     /// # Errors
     /// Fails with the same errors as [`read`](Self::read).

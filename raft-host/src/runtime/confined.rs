@@ -118,6 +118,10 @@ impl StateMachine for Confined<Box<dyn StateMachine>> {
         self.get_mut().on_version(version)
     }
 
+    fn on_version_before_restore(&mut self, version: u32) -> io::Result<()> {
+        self.get_mut().on_version_before_restore(version)
+    }
+
     fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
         self.get().state_digest()
     }

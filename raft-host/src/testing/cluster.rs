@@ -124,12 +124,22 @@ impl Cluster {
     }
 
     /// Starts a member that is down. The member receives the test's calls through `port`.
-    pub(super) fn start(&mut self, id: u64, port: Port) -> Result<Arc<Link>, Error> {
+    pub(super) fn start(
+        &mut self,
+        id: u64,
+        port: Port,
+        has_own_digest: bool,
+    ) -> Result<Arc<Link>, Error> {
         let mut options = Options::new(id, (1..=self.size()).map(|id| (id, address_text(id))));
         options.first_start = FirstStart::Found;
         options.allow_unencrypted_network = true;
         // Snapshot often, so that a member that misses a few commands needs a snapshot.
         options.snapshot_entries = self.world.random.between(4, 40);
+        // Without a digest, durable states can be compared only after `persist`. So most members
+        // persist each command. The others keep a transaction open, for a crash to hit.
+        if !has_own_digest && !(id + self.world.hosts[host_of(id)].life).is_multiple_of(3) {
+            options.persist_interval = Some(Duration::from_micros(1));
+        }
         options.log.segment_bytes = 64 << 10;
         options.log.reserve_bytes = 64 << 10;
         let shared_status = self.world.start(host_of(id), &options)?.shared_status();

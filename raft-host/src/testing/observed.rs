@@ -25,6 +25,10 @@ pub trait Subject: Send {
     /// the simulation compares `state_digest` or the output of `save`.
     fn digest(&self) -> Option<io::Result<Vec<u8>>>;
 
+    /// Whether `digest` works at any time. Otherwise a durable state machine's state is compared
+    /// only after `persist`, because the host calls `save` and `state_digest` only then.
+    fn has_own_digest(&self) -> bool;
+
     /// Called before each command, and with `None` before each call of `on_deadline`.
     fn prepare(&mut self, command: Option<&[u8]>, at: At) {
         let _ = (command, at);
@@ -66,6 +70,11 @@ pub struct Observed {
     has_read: Cell<bool>,
     /// The active state machine version.
     version: u32,
+    has_own_digest: bool,
+    /// Whether the state machine is durable; `None` until `persist` or `persisted` has shown it.
+    is_durable: Option<bool>,
+    /// Whether the state has not changed since the last `persist`.
+    is_persisted: bool,
 }
 
 #[doc(hidden)]
@@ -77,6 +86,8 @@ impl Observed {
         compare_results: bool,
     ) -> Self {
         Self {
+            has_own_digest: subject.has_own_digest(),
+            is_durable: None,
             subject,
             member,
             referee,
@@ -85,13 +96,25 @@ impl Observed {
             restored: None,
             has_read: Cell::new(false),
             version: 1,
+            is_persisted: false,
         }
     }
 
+    /// Whether the state can be read only after `persist`. Until this state machine has shown
+    /// whether it is durable, the other members' count.
+    fn waits_for_persist(&self) -> bool {
+        !self.has_own_digest && self.is_durable.unwrap_or_else(|| !lock(&self.referee).has_volatile)
+    }
+
     /// Returns the digest of the state, and the state machine's next timer deadline. If the digest
-    /// cannot be computed, fails the simulation and returns `None`.
-    fn look(&self) -> Option<(Value, Value)> {
+    /// cannot be computed, fails the simulation and returns `None`. The digest is `None` if the
+    /// state cannot be read now.
+    fn look(&self) -> Option<(Option<Value>, Value)> {
         let machine = self.subject.machine();
+        let deadline = || Value::new(format!("{:?}", machine.next_deadline()).as_bytes());
+        if self.waits_for_persist() && !self.is_persisted {
+            return Some((None, deadline()));
+        }
         let saved = || {
             let mut bytes = Vec::new();
             machine.save(&mut bytes).map(|()| bytes)
@@ -99,10 +122,7 @@ impl Observed {
         let own = || machine.state_digest().transpose();
         let digest = guarded(|| self.subject.digest().or_else(own).unwrap_or_else(saved));
         match digest.unwrap_or_else(|panic| Err(io::Error::other(panic.to_string()))) {
-            Ok(digest) => {
-                let deadline = format!("{:?}", machine.next_deadline());
-                Some((Value::new(&digest), Value::new(deadline.as_bytes())))
-            }
+            Ok(digest) => Some((Some(Value::new(&digest)), deadline())),
             Err(error) => {
                 let member = self.member;
                 let index = self.index;
@@ -159,6 +179,7 @@ impl Observed {
         at: At,
         apply: &mut dyn FnMut(&mut dyn StateMachine) -> Outcome,
     ) -> Outcome {
+        self.is_persisted = false;
         self.subject.prepare(command, at);
         let shown = command.map(|command| self.subject.show_command(command));
         let shown = Value::new(shown.as_deref().unwrap_or(b"on_deadline"));
@@ -247,6 +268,7 @@ impl StateMachine for Observed {
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
         let mut index = [0; 8];
         from.read_exact(&mut index)?;
+        self.is_persisted = false;
         self.subject.machine_mut().restore(from)?;
         self.index = u64::from_le_bytes(index);
         self.restored = Some(self.index);
@@ -272,7 +294,15 @@ impl StateMachine for Observed {
 
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
         let mark = [&self.index.to_le_bytes(), mark].concat();
-        self.subject.machine_mut().persist(&mark)
+        self.is_persisted = self.subject.machine_mut().persist(&mark)?;
+        self.is_durable = Some(self.is_persisted);
+        lock(&self.referee).has_volatile = !self.is_persisted;
+        if self.waits_for_persist()
+            && let Some(seen) = self.observation()
+        {
+            lock(&self.referee).on_persisted(self.index, self.version, seen);
+        }
+        Ok(self.is_persisted)
     }
 
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
@@ -281,6 +311,7 @@ impl StateMachine for Observed {
             return Ok(stored);
         };
         self.index = u64::from_le_bytes(*index);
+        self.is_durable = Some(true);
         Ok(Some(mark.to_vec()))
     }
 
@@ -289,6 +320,7 @@ impl StateMachine for Observed {
     }
 
     fn on_version(&mut self, version: u32) -> io::Result<()> {
+        self.is_persisted = false;
         self.subject.machine_mut().on_version(version)?;
         // The host calls `on_version` after a version change, and right after a `restore`. So if
         // the version is unchanged, the state was just restored.
@@ -298,6 +330,12 @@ impl StateMachine for Observed {
             lock(&self.referee).on_version(self.index, version, Observation { restored, ..seen });
         }
         Ok(())
+    }
+
+    fn on_version_before_restore(&mut self, version: u32) -> io::Result<()> {
+        self.version = version;
+        self.is_persisted = false;
+        self.subject.machine_mut().on_version_before_restore(version)
     }
 
     fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {

@@ -92,7 +92,8 @@ pub(super) struct Observation {
     pub(super) has_read: bool,
     pub(super) command: Value,
     pub(super) result: Value,
-    pub(super) state: Value,
+    /// `None` for a durable state machine whose changes are not persisted yet.
+    pub(super) state: Option<Value>,
     pub(super) deadline: Value,
 }
 
@@ -106,6 +107,10 @@ pub struct Referee {
     /// by (command index, version). Each state is taken from the first member to make that
     /// conversion.
     converted: BTreeMap<(u64, u32), Observation>,
+    /// The first state that a durable state machine persisted, keyed like `converted`.
+    persisted: BTreeMap<(u64, u32), Observation>,
+    /// Whether the latest call of `persist` has stored nothing.
+    pub(super) has_volatile: bool,
     /// The command that each member has begun and not finished, with its index.
     unfinished: BTreeMap<u64, (u64, Value)>,
     failure: Option<Failure>,
@@ -118,6 +123,8 @@ impl Referee {
             seed,
             history: BTreeMap::new(),
             converted: BTreeMap::new(),
+            persisted: BTreeMap::new(),
+            has_volatile: false,
             unfinished: BTreeMap::new(),
             failure: None,
         }
@@ -125,6 +132,12 @@ impl Referee {
 
     pub(super) fn has_commands(&self) -> bool {
         !self.history.is_empty()
+    }
+
+    /// Whether some states are compared only after `persist`. All members must then persist at the
+    /// same index in the end.
+    pub(super) fn needs_verify(&self) -> bool {
+        !self.persisted.is_empty()
     }
 
     pub fn verdict(&self) -> Result<(), Failure> {
@@ -191,15 +204,15 @@ impl Referee {
         &mut self,
         (member, index): (u64, u64),
         read: &Value,
-        before: &(Value, Value),
-        after: &(Value, Value),
+        before: &(Option<Value>, Value),
+        after: &(Option<Value>, Value),
     ) {
         let mut text = format!(
             "a read has changed the state of member {member} after command {index}\n  read: {}",
             read.show(0)
         );
-        for (what, a, b) in [("state", &before.0, &after.0), ("next deadline", &before.1, &after.1)]
-        {
+        let states = before.0.as_ref().zip(after.0.as_ref()).map(|(a, b)| ("state", a, b));
+        for (what, a, b) in states.into_iter().chain([("next deadline", &before.1, &after.1)]) {
             if a != b {
                 let from = a.offset_of_difference(b);
                 let _ = write!(text, "\n  {what} before: {}", a.show(from));
@@ -212,13 +225,33 @@ impl Referee {
 
     /// Checks a member's state after it has restored a snapshot. `index` is the index of the
     /// snapshot's last command.
-    pub(super) fn on_restored(&mut self, index: u64, member: u64, state: Value, deadline: Value) {
+    pub(super) fn on_restored(
+        &mut self,
+        index: u64,
+        member: u64,
+        state: Option<Value>,
+        deadline: Value,
+    ) {
         let Some((1, first)) = self.history.get(&index) else { return };
         let seen = Observation { member, state, deadline, ..first.clone() };
         let Some(differences) = differences(first, &seen) else { return };
         let text = format!(
             "member {member} differs after it has restored the snapshot of command \
              {index}{differences}\n  `save` and `restore` must cover every field."
+        );
+        self.fail(Some(index), text);
+    }
+
+    /// Checks the state of a durable state machine after `persist`.
+    pub(super) fn on_persisted(&mut self, index: u64, version: u32, seen: Observation) {
+        let command = self.history.get(&index).map(|(_, first)| first.command.clone());
+        let seen = Observation { command: command.unwrap_or_default(), ..seen };
+        let first = self.persisted.entry((index, version)).or_insert_with(|| seen.clone());
+        let Some(differences) = differences(first, &seen) else { return };
+        let text = format!(
+            "the members differ when they persist command {index}{differences}\n  `apply` must \
+             be deterministic, only `persist` may commit, and `save` and `restore` must cover all \
+             data."
         );
         self.fail(Some(index), text);
     }
@@ -252,11 +285,13 @@ impl Referee {
 /// The report lines that show how two members differ after the same command. `None` if they agree.
 fn differences(first: &Observation, second: &Observation) -> Option<String> {
     let mut text = String::new();
-    for (what, a, b) in [
-        ("result", &first.result, &second.result),
-        ("state", &first.state, &second.state),
-        ("next deadline", &first.deadline, &second.deadline),
-    ] {
+    let states = first.state.as_ref().zip(second.state.as_ref());
+    let compared = [
+        Some(("result", &first.result, &second.result)),
+        states.map(|(a, b)| ("state", a, b)),
+        Some(("next deadline", &first.deadline, &second.deadline)),
+    ];
+    for (what, a, b) in compared.into_iter().flatten() {
         if a != b {
             let from = a.offset_of_difference(b);
             let again = if first.member == second.member { ", the second time" } else { "" };
@@ -267,7 +302,7 @@ fn differences(first: &Observation, second: &Observation) -> Option<String> {
     if text.is_empty() {
         return None;
     }
-    if first.result == second.result && first.state != second.state {
+    if first.result == second.result && states.is_some_and(|(a, b)| a != b) {
         text += "\n  If these states are equal and only their bytes differ, give the simulation a \
                  digest.";
     }

@@ -98,6 +98,10 @@ impl<M: StateMachine> Subject for Plain<M> {
     fn digest(&self) -> Option<io::Result<Vec<u8>>> {
         self.1.map(|digest| Ok(digest(&self.0)))
     }
+
+    fn has_own_digest(&self) -> bool {
+        self.1.is_some()
+    }
 }
 
 impl Simulation {
@@ -258,6 +262,9 @@ impl<G> Simulation<G> {
                 }
             }
             this.catch_up()?;
+            if lock(&this.referee).needs_verify() {
+                this.groups[0].0.verify()?;
+            }
             for member in members {
                 this.groups[member as usize - 1].0.snapshot()?;
                 this.restart(member)?;
@@ -305,9 +312,11 @@ impl<G> Simulation<G> {
             ))
         })?;
         let referee = Arc::clone(&self.referee);
+        let has_own_digest = subject.has_own_digest();
         let machine = Observed::new(subject, member, referee, self.compare_results);
         let port = self.driver.port(member);
-        let link = self.driver.run(move |cluster| cluster.start(member, port))??;
+        let link =
+            self.driver.run(move |cluster| cluster.start(member, port, has_own_digest))??;
         let group = Group::new(GROUP, Arc::clone(&link), link.timeout);
         let open = OperationKind::Open { machine: Box::new(machine), members: None };
         if let Err(error) = Pending::of(|reply| group.start(open, reply)).wait() {

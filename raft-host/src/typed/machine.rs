@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 
 use super::codec;
 use crate::types::lock;
-use crate::types::state_machine::{At, Frozen};
+use crate::types::state_machine::{At, Frozen, RAN_DEFAULT};
 
 /// A [state machine](crate::StateMachine) that uses the application's own types instead of bytes.
 /// The rules of the byte-level trait apply: `apply` must be deterministic, and the host calls one
@@ -64,6 +64,7 @@ pub trait StateMachine: Snapshot + Send + 'static {
     /// Returning an error stops this member of the group.
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
         let _ = mark;
+        RAN_DEFAULT.set(true);
         Ok(false)
     }
 
@@ -73,6 +74,7 @@ pub trait StateMachine: Snapshot + Send + 'static {
     /// # Errors
     /// If this method returns an error, this member stops.
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
+        RAN_DEFAULT.set(true);
         Ok(None)
     }
 

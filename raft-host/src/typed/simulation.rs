@@ -55,6 +55,10 @@ where
         self.digest.map(|digest| Ok(digest(&lock(&self.adapter.0))))
     }
 
+    fn has_own_digest(&self) -> bool {
+        self.digest.is_some()
+    }
+
     fn show_command(&self, command: &[u8]) -> Vec<u8> {
         show(codec::decode::<S::Command>(command), command)
     }

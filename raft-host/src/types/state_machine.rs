@@ -1,8 +1,15 @@
 //! The state machine trait that an application implements.
 
+use std::cell::Cell;
 use std::fmt;
 use std::io::{self, Read, Write};
 use std::time::Duration;
+
+thread_local! {
+    /// Set by the default `persist` and `persisted`. Only so can the host learn that a state
+    /// machine implements just one of them.
+    pub(crate) static RAN_DEFAULT: Cell<bool> = const { Cell::new(false) };
+}
 
 /// The replicated part of an application. All members apply the same commands in the same order. So
 /// `apply` must depend only on the commands and the state: no clock, no randomness, and no files
@@ -78,6 +85,7 @@ pub trait StateMachine: Send {
     /// If this method returns an error, the member stops.
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
         let _ = mark;
+        RAN_DEFAULT.set(true);
         Ok(false)
     }
 
@@ -88,6 +96,7 @@ pub trait StateMachine: Send {
     /// # Errors
     /// If this method returns an error, the member stops.
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
+        RAN_DEFAULT.set(true);
         Ok(None)
     }
 
@@ -149,6 +158,12 @@ pub trait StateMachine: Send {
     #[doc(hidden)]
     fn set_format_version(&mut self, version: u32) {
         let _ = version;
+    }
+
+    /// Called in place of `on_version` if `restore` follows, so the state need not be converted.
+    #[doc(hidden)]
+    fn on_version_before_restore(&mut self, version: u32) -> io::Result<()> {
+        self.on_version(version)
     }
 
     /// Runs a closure that the application has submitted as a read. The simulation in `testing`

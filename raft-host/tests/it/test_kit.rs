@@ -334,6 +334,7 @@ impl StateMachine for Durable {
     }
 
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        assert_eq!(self.database.lock().unwrap().0, self.count, "`persist` comes before `save`");
         out.write_all(&[self.count])
     }
 
@@ -356,7 +357,11 @@ impl StateMachine for Durable {
 #[test]
 fn a_durable_state_machine_continues_from_its_database() {
     let databases: [Arc<Mutex<_>>; 3] = Default::default();
-    let make = move |id| Durable { count: 0, database: databases[id as usize - 1].clone() };
+    let make = move |id| {
+        let database = &databases[id as usize - 1];
+        assert_eq!(Arc::strong_count(database), 1, "the previous state machine is gone");
+        Durable { count: 0, database: Arc::clone(database) }
+    };
     Simulation::new(&Setup::new(1), make).unwrap().run(100, client).unwrap();
 }
 

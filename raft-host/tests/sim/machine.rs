@@ -141,6 +141,11 @@ impl Subject for Machine {
     fn digest(&self) -> Option<io::Result<Vec<u8>>> {
         (self.filling > 0).then(|| Ok(self.state().to_vec()))
     }
+
+    /// This state machine's `save` also works before `persist`.
+    fn has_own_digest(&self) -> bool {
+        true
+    }
 }
 
 impl StateMachine for Machine {

@@ -6,6 +6,7 @@ Run tools/python-env first. Options such as `-k sql` are passed to unittest.
 
 import ast
 import json
+import shutil
 import sys
 import unittest
 from pathlib import Path
@@ -126,6 +127,66 @@ class Sql(ClusterTest):
         self.assertEqual(len(stored), len(set(stored)))
         self.assertLessEqual(acknowledged, set(stored))
         self.assertNotIn(0, stored)
+
+
+class Migrations(ClusterTest):
+    def start(self, version: int, *ids: int) -> None:
+        program = Path(__file__).with_name("migrating.py")
+        for id in ids:
+            self.cluster.start(id, PYTHON, program, f"m{id}", id, version, *self.addresses.values())
+
+    def insert(self, id: int, count: int) -> None:
+        for _ in range(count):
+            self.assertEqual(self.cluster[id].call(f"group.propose({self.count})"), "None")
+            self.count += 1
+
+    def expect_rows(self, count: int, amount: int) -> None:
+        for id in IDS:
+            rows = ast.literal_eval(self.cluster[id].call("group.read(Weights.rows)"))
+            self.assertEqual(rows, dict.fromkeys(range(count), amount))
+        verify = "(lambda it: (it.differing, it.silent))(group.verify())"
+        self.assertEqual(self.cluster[1].call(verify), "((), ())")
+
+    def test_a_database_survives_kills_a_lost_disk_and_a_restore(self) -> None:
+        folder = self.cluster.folder
+        self.addresses, self.count = free_addresses(IDS), 0
+        self.start(1, *IDS)
+        for id in IDS:
+            self.insert(id, 10)
+            self.cluster.kill(id)
+            self.start(3, id)
+        self.expect_rows(30, 5)
+
+        # Kill one member while the upgrade skips version 2, and all before they persist it.
+        self.cluster[1].tell("group.upgrade()")
+        self.cluster.kill(1)
+        self.start(3, 1)
+        wait_until("the upgrade", lambda: self.cluster[2].ask("group.upgrade()") == "3")
+        self.insert(3, 2)
+        self.cluster.kill(*IDS)
+        self.start(3, *IDS)
+        self.expect_rows(32, 5001)
+
+        self.cluster.kill(3)
+        shutil.rmtree(folder / "m3")
+        self.insert(1, 30)
+        self.start(3, 3)
+        self.cluster[1].call(f"group.add_member(3, {self.addresses[3]!r})")
+        self.assertEqual(self.cluster[1].call("group.wait_until_voter(3)"), "None")
+        self.expect_rows(62, 5001)
+
+        self.cluster[3].call("group.backup('weights.backup')")
+        self.insert(2, 5)
+        self.cluster.kill(*IDS)
+        for id in IDS:
+            shutil.rmtree(folder / f"m{id}")
+        restore = f"restore_backup('weights.backup', 'm1/log', id=1, members={self.addresses})"
+        self.cluster.start("restore", PYTHON, "-c", f"import raftcore; raftcore.{restore}")
+        self.assertEqual(self.cluster.stop("restore"), [0])
+        self.start(3, *IDS)
+        for id in (2, 3):
+            self.assertEqual(self.cluster[1].call(f"group.wait_until_voter({id})"), "None")
+        self.expect_rows(62, 5001)
 
 
 if __name__ == "__main__":

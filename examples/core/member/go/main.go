@@ -163,7 +163,6 @@ type member struct {
 	readAt  uint64 // the read index for the latest command; 0 until known
 }
 
-// ANCHOR: start
 func start(me raft.Peer, founders []raft.Peer) *member {
 	m := &member{id: me.ID, storage: raft.NewMemoryStorage(), request: rand.Uint64() >> 1}
 	// Bind the port first, so that a duplicate process for this member fails before it touches the
@@ -191,8 +190,6 @@ func start(me raft.Peer, founders []raft.Peer) *member {
 	}
 	return m
 }
-
-// ANCHOR_END: start
 
 func (m *member) restore(snapshot *pb.Snapshot) {
 	size := must(binary.Decode(snapshot.GetData(), binary.BigEndian, &m.ports))

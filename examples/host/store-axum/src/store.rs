@@ -16,7 +16,7 @@ pub(crate) struct Store {
     expiries: BTreeSet<(Duration, String)>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) enum Command {
     Put { key: String, value: String, time_to_live: Option<Duration> },

@@ -210,7 +210,7 @@ impl Application {
             // arm.
             Command::Plain => self.skip().map_err(Error::rejected),
             Command::Upgrade(version) => {
-                whole.raise_machine_version(version)?;
+                whole.raise_machine_version(version, false)?;
                 self.machine_version = self.machine_version.max(version);
                 number_answer(u64::from(self.machine_version))
             }

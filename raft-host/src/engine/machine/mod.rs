@@ -15,7 +15,7 @@ use raftcore_log::{GroupStorage, SnapshotReader};
 
 use super::failure::{Failure, guarded};
 use super::formats::Version;
-use crate::types::state_machine::{Frozen, StateMachine};
+use crate::types::state_machine::{Frozen, RAN_DEFAULT, StateMachine};
 use apply::Application;
 use read::ReadBatch;
 
@@ -30,6 +30,10 @@ pub(crate) struct Machine {
     /// The result of the state machine's `persisted` method, kept until the member starts. `None`
     /// if the state machine has persisted nothing.
     pub(crate) stored_mark: Option<Box<Result<Vec<u8>, Failure>>>,
+    /// Whether `persisted` is the trait's default. `None` after the first `persist`.
+    lacks_persisted: Option<bool>,
+    /// A warning about the state machine that has not been reported yet.
+    pub(crate) warning: Option<&'static str>,
 }
 
 /// The active versions of a group: the host's format version and the state machine version.
@@ -165,7 +169,15 @@ impl Task {
 
 impl Machine {
     pub(crate) fn new(program: Box<dyn StateMachine>) -> Self {
-        Self { program, versions: Versions::FIRST, supported: 1, deadline: None, stored_mark: None }
+        Self {
+            program,
+            versions: Versions::FIRST,
+            supported: 1,
+            deadline: None,
+            stored_mark: None,
+            lacks_persisted: None,
+            warning: None,
+        }
     }
 
     /// Runs a task on the state machine. `versions` are the group's active format version and state
@@ -173,7 +185,7 @@ impl Machine {
     pub(crate) fn run(&mut self, task: Task, versions: Versions) -> Result<Output, Failure> {
         guarded(|| {
             self.raise_version(versions.format);
-            self.raise_machine_version(versions.machine)?;
+            self.raise_machine_version(versions.machine, task.method() == Method::Restore)?;
             self.call(task)
         })?
     }
@@ -192,27 +204,32 @@ impl Machine {
         Ok(())
     }
 
-    fn raise_machine_version(&mut self, version: u32) -> Result<(), Failure> {
+    fn raise_machine_version(&mut self, version: u32, will_restore: bool) -> Result<(), Failure> {
         if version > self.versions.machine {
             self.check_supported(version)?;
             self.versions.machine = version;
-            self.tell_machine_version()?;
+            self.tell_machine_version(will_restore)?;
             self.deadline = self.program.next_deadline();
         }
         Ok(())
     }
 
-    fn tell_machine_version(&mut self) -> Result<(), Failure> {
+    fn tell_machine_version(&mut self, will_restore: bool) -> Result<(), Failure> {
         let version = self.versions.machine;
-        let failed = |error| Failure::MachineFailed(format!("in on_version({version}): {error}"));
-        self.program.on_version(version).map_err(failed)
+        let told = match will_restore {
+            true => self.program.on_version_before_restore(version),
+            false => self.program.on_version(version),
+        };
+        told.map_err(|error| Failure::MachineFailed(format!("in on_version({version}): {error}")))
     }
 
     fn call(&mut self, task: Task) -> Result<Output, Failure> {
         let output = match task {
             Task::Recall => {
                 self.supported = self.program.machine_version().max(1);
+                RAN_DEFAULT.set(false);
                 let mark = guarded(|| self.program.persisted()).and_then(|mark| Ok(mark?));
+                self.lacks_persisted = Some(RAN_DEFAULT.get());
                 self.stored_mark = mark.transpose().map(Box::new);
                 Output::Recalled
             }
@@ -228,7 +245,7 @@ impl Machine {
                 // Pass the version to the state machine again, because `restore` may have replaced
                 // the whole state machine object.
                 if self.versions.machine > 1 {
-                    self.tell_machine_version()?;
+                    self.tell_machine_version(false)?;
                 }
                 self.program.persist(&mark).map_err(Failure::NotRestored)?;
                 Output::Restored
@@ -257,6 +274,19 @@ impl Machine {
     }
 
     fn persist(&mut self, mark: &[u8]) -> Result<bool, Failure> {
-        self.program.persist(mark).map_err(|error| Failure::MachineFailed(error.to_string()))
+        RAN_DEFAULT.set(false);
+        let persisted = self.program.persist(mark);
+        let is_durable = persisted.map_err(|error| Failure::MachineFailed(error.to_string()))?;
+        self.warning = match self.lacks_persisted.take() {
+            Some(true) if is_durable => Some(
+                "the state machine has `persist` but no `persisted`, so each start applies stored \
+                 commands again: implement `persisted`",
+            ),
+            Some(false) if RAN_DEFAULT.get() => {
+                Some("the state machine has `persisted` but no `persist`: implement `persist`")
+            }
+            _ => None,
+        };
+        Ok(is_durable)
     }
 }

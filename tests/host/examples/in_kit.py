@@ -1,0 +1,107 @@
+#!/usr/bin/env python3
+"""Runs the state machines of the examples in Rust, C and C++ through the test kit.
+
+Each example is compiled with another `main`, so that it needs no test code of its own. Run
+`make lib` first. Python's examples are in python/tests/test_examples_in_kit.py; Go's have tests.
+"""
+
+import json
+import re
+import subprocess
+import tempfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[3]
+HERE = Path(__file__).resolve().parent
+
+RUST_TEST = """
+#[test]
+fn the_members_agree_under_faults() {{
+    use raftcore_host::testing::{{Setup, Simulation}};
+    let mut simulation = Simulation::{new}(&Setup::new(1), |_| {machine}::default()).unwrap();
+    simulation.run(60, |group, n| drop(group.propose({command}))).unwrap();
+}}
+"""
+JOB = 'if n % 3 == 0 { "pop" } else { "push tea" }'
+PUT = "key: (n % 3).to_string(), value: n.to_string()"
+EXPIRING = f"&Command::Put {{ {PUT}, time_to_live: Some(Duration::from_secs(n % 4)) }}"
+# For each file: the state machine, the simulation's constructor, and the command for a number n.
+RUST = {
+    "examples/host/queue.rs": ("Queue", "new", JOB),
+    "examples/host/load.rs": ("Counter", "new", JOB),
+    "raft-host/README.md": ("List", "new", JOB),
+    "examples/host/shards.rs": ("Shard", "typed", f"&Command::Put {{ {PUT} }}"),
+    "examples/host/store-axum/src/store.rs": ("Store", "typed", EXPIRING),
+}
+
+
+def run(*command: object) -> str:
+    words = list(map(str, command))
+    print("$", *words, flush=True)
+    done = subprocess.run(
+        words, cwd=ROOT, text=True, stdout=subprocess.PIPE, timeout=900, check=False
+    )
+    if done.returncode != 0:
+        raise SystemExit(f"{done.stdout}\nthat command failed")
+    return done.stdout
+
+
+def rust_libraries() -> list[str]:
+    """The arguments with which rustc finds the crates that the examples use."""
+    built = run(
+        "cargo",
+        "build",
+        "--locked",
+        "--quiet",
+        "--workspace",
+        "--example",
+        "shards",
+        "--message-format",
+        "json",
+    )
+    files = {
+        it["target"]["name"]: Path(it["filenames"][0])
+        for it in map(json.loads, built.splitlines())
+        if it["reason"] == "compiler-artifact"
+    }
+    crates = [f"--extern={name}={files[name]}" for name in ("raftcore_host", "serde", "crc32c")]
+    return [*crates, f"-Ldependency={files['serde'].parent}"]
+
+
+def test_rust(folder: Path) -> None:
+    found = {
+        str(path.relative_to(ROOT))
+        for path in ROOT.glob("examples/host/**/*.rs")
+        if "StateMachine for" in path.read_text()
+    }
+    if missing := found - set(RUST):
+        raise SystemExit(f"add a command for {missing}")
+    modules = []
+    for number, (file, (machine, new, command)) in enumerate(RUST.items()):
+        code = (ROOT / file).read_text()
+        if file.endswith(".md"):
+            code = re.findall(r"```rust[^\n]*\n(.*?)```", code, re.DOTALL)[0]
+        test = RUST_TEST.format(machine=machine, new=new, command=command)
+        modules.append(f"mod example_{number} {{\n{code}{test}}}\n")
+    source, program = folder / "examples.rs", folder / "examples"
+    source.write_text("".join(modules))
+    run(
+        "rustc", "--edition=2024", "--test", "-Adead_code", *rust_libraries(), source, "-o", program
+    )
+    print(run(program))
+
+
+def main() -> None:
+    library = ("target/release/libraftcore.a", "-lpthread", "-ldl", "-lm")
+    with tempfile.TemporaryDirectory() as name:
+        folder = Path(name)
+        for compiler, file in (("cc", "queue_in_kit.c"), ("c++", "queue_in_kit.cpp")):
+            run(
+                compiler, "-Iinclude", "-Iexamples/host", HERE / file, *library, "-o", folder / "it"
+            )
+            run(folder / "it")
+        test_rust(folder)
+
+
+if __name__ == "__main__":
+    main()
