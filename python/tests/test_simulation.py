@@ -111,6 +111,13 @@ class SavesAList(Workers):
         self.waiting, self.expiry = set(snapshot[0]), snapshot[1]
 
 
+class SavesATemporarySet(SavesAList):
+    """Simulated members save equal lists under any hash seed, so only the replay differs."""
+
+    def save(self):
+        return list({*sorted(self.waiting)}), self.expiry
+
+
 class Raises(Workers):
     def take(self):
         raise KeyError("on purpose")
@@ -125,6 +132,7 @@ class Raises(Workers):
         (UsesATemporarySet, "two processes differ after command 1\n"),
         (ForgetsAField, "differs after it has restored the snapshot"),
         (SavesAList, "give the simulation a digest"),
+        (SavesATemporarySet, "(?s)two processes differ.*give the simulation a digest"),
         (Raises, r"has stopped: .*on purpose.*\n  command \d+: 'job'"),
     ],
 )

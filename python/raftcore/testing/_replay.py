@@ -60,12 +60,20 @@ def first_difference(
             for what, one, other in zip(("result", "state"), ours, theirs, strict=True)
             if one != other
         ]
-        if lines:
-            return index, (
-                f"two processes differ after command {index}\n  command: {command[:200]}"
-                f"{''.join(lines)}\n  They have different hash seeds and clocks: `apply` must not "
-                "depend on the order of a set, on `hash`, or on the time."
+        if not lines:
+            continue
+        report = (
+            f"two processes differ after command {index}\n  command: {command[:200]}"
+            f"{''.join(lines)}\n  They have different hash seeds and clocks: `apply` must not "
+            "depend on the order of a set, on `hash`, or on the time."
+        )
+        if ours[0] == theirs[0]:
+            # The results agree, so the cause may be in `save` and not in `apply`.
+            report += (
+                "\n  If these states are equal and only saved differently, give the simulation a "
+                "digest."
             )
+        return index, report
     return None
 
 
