@@ -57,8 +57,10 @@ def test_what_a_release_gave_back_unchanged_is_taken_and_readable_both_ways(rele
         assert data is not None, f"seed {seed}"
         assert same(new.decode(data), value), f"seed {seed}"
         assert same(old.decode(data), value), f"seed {seed}"
-        counts[len(data)] += 1
-    # Each value had the exact form, in item 4 or 5.
+        # Only msgspec can build a `Plot`, so it has no exact form. 0.1.4 is the first to take one.
+        if "Plot(" not in repr(value):
+            counts[len(data)] += 1
+    # Each other value had the exact form, in item 4 or 5.
     assert counts.keys() == {5, 6}
     assert counts.total() > len(SEEDS) / 3, counts
 

@@ -1,9 +1,5 @@
 //! The intended differences in behaviour between release 0.1.3 and the current version.
 //!
-//! To register one, add `known("what differs", &[(handler, Then::Continue)])` to the list, and give
-//! the reason in the handler's comment. A difference that only some releases or one storage show
-//! needs a list of its own, and a row in `LISTS`.
-//!
 //! The texts of events and errors now have decimal ids, but the test does not compare texts.
 
 use super::Then::StopNode;
@@ -11,9 +7,6 @@ use super::case::Case;
 use super::v0_1_1::named_index;
 use super::{Known, known, rare};
 use crate::call::{Call, StorageCall};
-
-/// The differences from 0.1.3 and all earlier releases, on both storages.
-pub const IN_ALL: &[Known] = &[];
 
 /// The differences from the releases that check their membership at a restart: 0.1.1 and later.
 pub const OF_RESTART: &[Known] = &[

@@ -33,6 +33,7 @@ macro_rules! release {
 release!(v0_1_1, core_0_1_1, log_0_1_1, "decoded.rs");
 release!(v0_1_2, core_0_1_2, log_0_1_2, "encoded.rs");
 release!(v0_1_3, core_0_1_3, log_0_1_3, "encoded.rs");
+release!(v0_1_4, core_0_1_4, log_0_1_4, "encoded.rs");
 
 /// A version of the library. An older version compares as less.
 #[derive(Clone, Copy, PartialEq, PartialOrd, Debug)]
@@ -41,6 +42,7 @@ pub enum Version {
     V0_1_1,
     V0_1_2,
     V0_1_3,
+    V0_1_4,
     Today,
 }
 
@@ -52,7 +54,8 @@ pub enum StorageKind {
 }
 
 impl Version {
-    pub const RELEASES: &[Self] = &[Self::V0_1_0, Self::V0_1_1, Self::V0_1_2, Self::V0_1_3];
+    pub const RELEASES: &[Self] =
+        &[Self::V0_1_0, Self::V0_1_1, Self::V0_1_2, Self::V0_1_3, Self::V0_1_4];
 
     pub fn name(self) -> &'static str {
         match self {
@@ -60,6 +63,7 @@ impl Version {
             Self::V0_1_1 => "0.1.1",
             Self::V0_1_2 => "0.1.2",
             Self::V0_1_3 => "0.1.3",
+            Self::V0_1_4 => "0.1.4",
             Self::Today => "today",
         }
     }
@@ -81,6 +85,8 @@ impl Version {
             (Self::V0_1_2, StorageKind::Durable) => v0_1_2::durable(),
             (Self::V0_1_3, StorageKind::Memory) => v0_1_3::in_memory(),
             (Self::V0_1_3, StorageKind::Durable) => v0_1_3::durable(),
+            (Self::V0_1_4, StorageKind::Memory) => v0_1_4::in_memory(),
+            (Self::V0_1_4, StorageKind::Durable) => v0_1_4::durable(),
             (Self::Today, StorageKind::Memory) => today::in_memory(),
             (Self::Today, StorageKind::Durable) => today::durable(),
         }
