@@ -8,7 +8,7 @@ BENCH_log := benches/log/run
 export PYTHONDONTWRITEBYTECODE := 1
 export PREFIX LIBDIR MANDIR DESTDIR
 # What is installed, published or measured is optimised, whatever the environment says.
-lib install dist bench: export RAFTCORE_PROFILE := release
+lib install dist bench abi test-etcd: export RAFTCORE_PROFILE := release
 
 # `make help` lists the targets whose description follows ##, `make help-all` also those with ###.
 list = awk -F ':.* $(1) ' '/^[a-z-]+:.* $(1) / { printf "  make %-15s %s\n", $$1, $$2 }' Makefile
@@ -27,16 +27,17 @@ demo: ## groups in C, Go and Python live through kills and more; KEEP=1 leaves o
 	@tools/demo $(if $(KEEP),--keep)
 
 # The examples link the library of the cargo profile RAFTCORE_PROFILE: see tools/build.
-LINK := target/$(if $(filter dev,$(RAFTCORE_PROFILE)),debug,release)/libraftcore.a -lpthread -ldl -lm
+IS_DEV := $(filter dev,$(RAFTCORE_PROFILE))
+LINK := target/$(if $(IS_DEV),debug,release)/libraftcore.a -lpthread -ldl -lm
 # Builds the Go program in a folder. Go does not notice a new library, so the old program goes first.
 go_build = rm -f $(2) && eval "$$(bindings/go/run env)" && \
 	go -C $(1) build -tags raftcore_static -o "$(CURDIR)/$(2)" .
 
 lib-for-c:
-	cargo build --profile $(or $(RAFTCORE_PROFILE),release) --locked -p raftcore-ffi
+	cargo build $(if $(IS_DEV),--features workspace-features,--release) --locked -p raftcore-ffi
 
 lib-for-go:
-	bindings/go/run install
+	RAFTCORE_PROFILE=$(or $(IS_DEV),release) bindings/go/run install
 
 queues: queue-c queue-go ### build the job queues on the host in C and Go, as target/queues/queue-*
 
@@ -75,13 +76,15 @@ install: lib ## install the C library and the tool: PREFIX=/usr/local LIBDIR=PRE
 uninstall: ### remove what install put there: the same variables
 	tools/install --uninstall
 
-test: ## the main tests, in ten minutes on two cores; PART=name runs a whole part of tests/README.md
+test: ## the main tests, in ten minutes on two cores; PART=name: what .ci/run runs of that part
 	tools/test.py --setup $(PART)
 
-test-all: ## all tests with fixed seeds: about 45 minutes on two cores
-	tools/test.py --setup --all
+test-long: ## what .ci/run leaves out: optimised build, packages, older releases; or one PART=name
+	tools/test.py --setup --long $(PART)
 
-test-long: ### the tests that .ci/run leaves out: see tests/README.md
+test-all: ### all tests with fixed seeds: those of .ci/run, then test-long
+	tools/test.py --setup
+	tools/test.py --setup --rest
 	tools/test.py --setup --long
 
 test-platforms: ### build and test for Windows, macOS, musl, ARM and others: under 45 minutes
@@ -111,13 +114,13 @@ check: ## format, lints and tidy: two minutes the first time
 	tools/tidy.py
 
 conformance: ### play our scenarios, and etcd's from RAFTCORE_ETCD_SCENARIOS; or those in DIR=folder
-	cargo run --locked --quiet -p raft-sim --bin conformance -- $(DIR)
+	cargo run --locked --quiet --bin conformance -- $(DIR)
 
 scenario: ### play one scenario: F=file; REWRITE=1 accepts what comes out of our own
-	cargo run --locked --quiet -p raft-sim --bin conformance -- $(F)
+	cargo run --locked --quiet --bin conformance -- $(F)
 
 sim: ### search for a broken rule in random groups: SEED=N replays one, SECONDS=S (60)
-	cargo run --release --locked --quiet -p raft-sim --bin sim -- \
+	cargo run --profile sim --locked --quiet -p raft-sim --bin sim -- \
 		$(if $(SEED),--seed $(SEED),--seconds $(or $(SECONDS),60) --jobs 0 --summary)
 
 soak: ## new seeds and fuzzing: MINUTES=M (120); PART=name takes one part, SEED=N repeats
@@ -128,14 +131,14 @@ soak-services: kv-c kv-go ### test mixed clusters of the services under faults: 
 	tests/services/linearizability/run -for $(or $(MINUTES),60)m
 
 explore: ### visit every state of a small group; ARGS="--terms 2 --crashes 1" makes it another
-	cargo run --release --locked --quiet -p raft-sim --bin explore -- \
+	cargo run --profile sim --locked --quiet -p raft-sim --bin explore -- \
 		$(or $(ARGS),--terms 2 --proposals 2)
 
 fuzz: ### fuzz each target: SECONDS=S (60)
 	fuzz/run $(or $(SECONDS),60)
 
 sanitize: ### the tests of core and C library under ASan, LSan, UBSan, TSan: PART=rust, c or threads
-	tests/sanitize/run $(PART)
+	CARGO_PROFILE_DEV_DEBUG=line-tables-only tests/sanitize/run $(PART)
 
 mutants: ## plant known mistakes and show which test finds each: SUITE=log or host, ONLY=12, SIM=1
 	tests/mutants/run $(SUITE) $(ONLY) $(if $(SIM),--sim)

@@ -51,18 +51,20 @@ BUILD = ("build",)
 PYTHON = "target/python-env/bin/python"
 DEMO = ("python3 examples/core/demo/demo.py --binary target/kv-c/kv-c --binary target/kv-go/kv-go "
         f"--binary '{PYTHON} examples/core/kv-python/main.py'")
-SIM = "cargo run --release --locked --quiet -p raft-sim --bin sim --"
-SIM_DEBUG = SIM.replace("--release ", "")
+SIM = "cargo run --profile sim --locked --quiet -p raft-sim --bin sim --"
+# Without `-p`, the dependencies have the features of the whole workspace, and are already compiled.
+SIM_DEBUG = "cargo run --locked --quiet --bin sim --"
+SIM_RELEASE = "cargo run --release --locked --quiet --bin sim --"
 HASHES = "--seeds 1..25 --length 10 --hashes"
-EXPLORE = "cargo run --release --locked --quiet -p raft-sim --bin explore --"
-# These flags avoid recompiling crates. `--workspace` gives dependencies the same features in every
-# test suite. But the example store-axum turns on extra features of the host crate. Without that
-# example, a release build can reuse the host crate that was compiled for the C library.
-HOST_TEST = "cargo test --release --locked --workspace --exclude store-axum --test"
+EXPLORE = "cargo run --profile sim --locked --quiet -p raft-sim --bin explore --"
+HOST_TEST = "cargo test --profile sim --locked -p raftcore-host --test"
 HOST_SIM = f"{HOST_TEST} sim"
 HOST_EXPLORE = f"{HOST_TEST} explore -- --nocapture"
-LOG_SOAK = "cargo test --release --locked -p raftcore-log --test it -- --ignored soak --nocapture"
-DEBUG_LIBRARY = "cargo build --locked --quiet -p raftcore-ffi"
+LOG_SOAK = ("cargo test --profile sim --locked -p raftcore-log --test it -- "
+            "--ignored soak --nocapture")
+C_LIBRARY = "make --silent lib-for-c"
+# Parts of these tests need the unoptimised library, so valgrind runs them on both libraries.
+C_TESTS_OF_DEBUG_BUILD = "host_misuse process"
 BENCH_LINTS = ("cargo clippy --manifest-path benches/Cargo.toml --target-dir target/bench "
                "-p bench-harness -p bench-raftcore -p bench-floor --release --locked "
                "--quiet -- -D warnings")
@@ -73,9 +75,12 @@ RUST_EXAMPLES = "\n".join(
 
 # `make test` skips the Rust tests whose names contain one of these texts, and the rest of .ci/run
 # runs exactly those.
-SLOW_TESTS = ["interruptions::", "soak::", "space::a_disk_of_the_documented",
-              "the_same_seed_reproduces_the_same_simulation_run"]
+SLOW_TESTS = ["interruptions::", "soak::", "space::a_disk_of_the_documented"]
+# Without the optimiser this test takes minutes. The part raft-host/tests/sim runs it.
+OPTIMISED_TEST = "the_same_seed_reproduces_the_same_simulation_run"
 RUST_TESTS = "cargo test --workspace --exclude raft-sim --locked --no-fail-fast"
+# raftcore-interop-host has no tests. It gives the dependencies the features that they have above.
+SIM_TESTS = "cargo test -p raft-sim -p raftcore-interop-host --locked --no-fail-fast"
 
 # The longest test suites come first, so that no long suite runs alone at the end.
 PARTS = [
@@ -83,22 +88,26 @@ PARTS = [
         make --silent queues kv-c kv-go member
         tools/python-env
         {PYTHON} -m compileall -q examples/core/kv-python"""),
-    Part("rust", quick=f"{RUST_TESTS} -- --skip {' --skip '.join(SLOW_TESTS)}",
+    Part("rust",
+         quick=f"{RUST_TESTS} -- --skip {' --skip '.join([*SLOW_TESTS, OPTIMISED_TEST])}",
          ci=f"""
         {RUST_TESTS} --tests -- {' '.join(SLOW_TESTS)}
-        cargo test --locked --no-fail-fast -p raft-sim
+        {SIM_TESTS}
         {RUST_EXAMPLES}""",
          soak=f"env SEED=$SEED SECONDS=$DURATION {LOG_SOAK}"),
     Part("tests/sanitize", long="tests/sanitize/run"),
+    Part("tests/packages/dist", long="tests/packages/dist/run", after=BUILD),
     Part("python", quick="python/check quick", ci="""
         python/check slow
-        python/check types""", long="python/check pytest", after=BUILD),
+        python/check types""", long="""
+        python/check pytest
+        python/check wheel""", after=BUILD),
     Part("check", quick="tools/tidy.py", ci="make --silent check"),
     Part("raft-sim", quick=f"""
         {SIM_DEBUG} --seeds 1..101 --jobs 1 --summary
         make --silent conformance""", ci=f"{SIM} --seeds 1..3001 --jobs 1 --summary", long=f"""
         {SIM_DEBUG} {HASHES} > target/sim-debug.txt
-        {SIM} {HASHES} > target/sim-release.txt
+        {SIM_RELEASE} {HASHES} > target/sim-release.txt
         test -s target/sim-debug.txt
         cmp target/sim-debug.txt target/sim-release.txt
         {SIM} --schedules target/schedules
@@ -108,22 +117,29 @@ PARTS = [
          soak=f"{SIM} --from $SEED --seconds $DURATION --jobs 0 --keep-going --summary"),
     Part("bindings/go", quick="bindings/go/run quick", ci="""
         bindings/go/run rest
-        bindings/go/run race""", long="bindings/go/run sanitizers", after=BUILD),
-    Part("tests/peers/replace", ci="tests/peers/replace/run", after=BUILD),
+        bindings/go/run race""", long="""
+        bindings/go/run static
+        bindings/go/run sanitizers""", after=BUILD),
+    Part("tests/peers/replace", ci="tests/peers/replace/run compare",
+         long="tests/peers/replace/run", after=BUILD),
     Part("raft-host/tests/sim", ci=f"HOST_SIM_EVENTS=31000000 {HOST_SIM}",
          soak=f"HOST_SIM_FIRST=$SEED HOST_SIM_SECONDS=$DURATION {HOST_SIM}"),
     Part("raft-host/tests/explore", ci=HOST_EXPLORE,
          soak=f"HOST_EXPLORE_SECONDS=$DURATION {HOST_EXPLORE}"),
     Part("fuzz", ci="fuzz/run corpus", soak="SEED=$SEED fuzz/run $((DURATION / 7 + 1))"),
     Part("raft-ffi/tests/c", quick=f"""
-        {DEBUG_LIBRARY}
+        {C_LIBRARY}
         NO_VALGRIND=1 KINDS=shared raft-ffi/tests/c/run""", ci=f"""
-        {DEBUG_LIBRARY}
+        {C_LIBRARY}
         NO_VALGRIND=1 raft-ffi/tests/c/run
-        ONLY_VALGRIND=1 raft-ffi/tests/c/run""", waits=True),
+        ONLY_VALGRIND=1 raft-ffi/tests/c/run target/debug {C_TESTS_OF_DEBUG_BUILD}""", long=f"""
+        {C_LIBRARY}
+        ONLY_VALGRIND=1 raft-ffi/tests/c/run target/release""", waits=True),
     Part("raft-ffi/tests/cpp", ci=f"""
-        {DEBUG_LIBRARY}
-        raft-ffi/tests/cpp/run"""),
+        {C_LIBRARY}
+        NO_VALGRIND=1 raft-ffi/tests/cpp/run""", long=f"""
+        {C_LIBRARY}
+        ONLY_VALGRIND=1 raft-ffi/tests/cpp/run target/release"""),
     Part("benches", ci=f"""
         {BENCH_LINTS}
         cargo update --workspace --locked --quiet --manifest-path benches/log/Cargo.toml
@@ -131,37 +147,43 @@ PARTS = [
         benches/test_publish.py
         benches/host/test_host.py
         test -z "$(gofmt -l benches/host/go)"
+        """, long="""
         benches/bench.py --smoke --only raftcore,raftcore-c
         make --silent bench-check"""),
-    Part("tests/releases/behaviour", ci="tests/releases/behaviour/run"),
+    Part("tests/releases/behaviour", ci="tests/releases/behaviour/run",
+         long="tests/releases/behaviour/run --older"),
     Part("tests/releases/api", ci="tests/releases/api/run python go", after=BUILD),
     Part("tests/releases/abi", ci="""
         tests/releases/abi/run
-        cargo test --locked --quiet -p raftcore-ffi --test abi -- --ignored""", after=BUILD),
+        cargo test --locked --quiet -p raftcore-ffi --test abi -- --ignored""",
+         long="tests/releases/abi/run", after=BUILD),
     Part("tests/peers/etcd", ci="tests/peers/etcd/run"),
     Part("tests/peers/raft-rs", long="tests/peers/raft-rs/run",
          soak="tests/peers/raft-rs/run --seconds $DURATION --from $SEED"),
     Part("tests/peers/ported", long="tests/peers/ported/run", after=BUILD),
-    Part("tests/packages/install", ci="tests/packages/install/run", after=BUILD),
-    Part("tests/packages/dist", long="tests/packages/dist/run", after=BUILD),
+    Part("tests/packages/install", long="tests/packages/install/run", after=BUILD),
     Part("tests/guide", ci="""
         tests/guide/run
-        tests/guide/tutorial.py""", after=BUILD),
+        tests/guide/tutorial.py""", long="tests/guide/run", after=BUILD),
     Part("tests/mutants", quick="tests/mutants/run --check"),
 
     Part("tests/host/examples", ci="tests/host/examples/run", after=BUILD, waits=True),
     Part("tests/services/requests", quick="tests/services/requests/run c",
-         ci="tests/services/requests/run go python growth", after=BUILD, waits=True),
+         ci="tests/services/requests/run go python", long="tests/services/requests/run growth",
+         after=BUILD, waits=True),
     Part("tests/services/linearizability", ci="tests/services/linearizability/run",
          soak="tests/services/linearizability/run -seed $SEED -for ${DURATION}s",
          after=BUILD, waits=True),
     Part("tests/host/linearizability", ci="tests/host/linearizability/run",
          soak="tests/host/linearizability/run -seed $SEED -for ${DURATION}s", waits=True),
-    Part("tests/releases/upgrade", ci="tests/releases/upgrade/run", after=BUILD, waits=True),
+    Part("tests/releases/upgrade", ci="tests/releases/upgrade/run",
+         long="tests/releases/upgrade/run --older", after=BUILD, waits=True),
     Part("raft-ffi/tests/c/guarding", ci="raft-ffi/tests/c/guarding/run", waits=True),
-    Part("tests/host/languages", ci="tests/host/languages/run", after=BUILD, waits=True),
+    Part("tests/host/languages", ci="tests/host/languages/run",
+         long="tests/host/languages/run", after=BUILD, waits=True),
     Part("tests/host/operations", ci="tests/host/operations/run", waits=True),
     Part("examples/core/demo", quick=f"{DEMO} --seed 1", ci=f"{DEMO} --seed 1 --kills 5",
+         long=f"{DEMO} --seed 1 --kills 5",
          soak=f"{DEMO} --seed $SEED --kills $((DURATION / 3 + 1))", after=BUILD, waits=True),
     Part("tests/services/member", quick="tests/services/member/run", after=BUILD, waits=True),
     Part("tests/services/page", ci="tests/services/page/run", after=BUILD, waits=True),

@@ -3,15 +3,14 @@
 
     tools/test.py                  what `make test` runs
     tools/test.py --rest           what `.ci/run` runs after that
-    tools/test.py --long           what `.ci/run` leaves out
-    tools/test.py --all            all of the above
-    tools/test.py python host      like --all, but only these folders; `tests/` may be left out
+    tools/test.py python host      both, but only these folders; `tests/` may be left out
+    tools/test.py --long …         what `.ci/run` leaves out
     tools/test.py --soak 60 …      new seeds and fuzzing, for about 60 minutes
     tools/test.py --jobs 1 …       on one core
     tools/test.py --setup …        first runs tools/setup to install what the suites need
 
-Without a level or a folder, the tests use the unoptimised build of `make demo`. All other runs test
-the optimised library and Python package that users install.
+With --long and --soak, the tests use the optimised library and Python package that users install.
+All other runs use the unoptimised build of `make demo`.
 
 The output of each part (test suite) goes to a file in target/test-logs. If a part fails, the end of
 its file is shown. The remaining parts still run, except those that depend on the failed part. The
@@ -38,10 +37,6 @@ LIMIT_SECONDS = 40 * 60
 """A test suite that runs for longer than this is assumed to hang, and is stopped."""
 GRACE_SECONDS = 5
 NAME_WIDTH = max(len(part.name) for part in PARTS)
-QUICK_BUILDS = {"CARGO_INCREMENTAL": "0", "CARGO_PROFILE_DEV_DEBUG": "none"}
-"""Turning off incremental compilation and debug information saves a third of the build time.
-Neither is needed: each crate is compiled only once, and a panic reports its line anyway. tools/demo
-sets the same variables, so that the tests reuse its build."""
 REASON = re.compile(r"FAILED|panicked|^error|Error:|^FAIL|(?<!\b0 )\bfailed\b")
 """Matches the line with the reason for a failure, in the output of most tools."""
 SKIPPED = re.compile(r"\bskipped: .*")
@@ -98,8 +93,7 @@ class Running:
 
 def start(job: Job) -> Running:
     environment = dict(os.environ, CARGO_TERM_COLOR="never", NO_COLOR="1",
-                       PYTHONDONTWRITEBYTECODE="1", MAKEFLAGS="--no-print-directory",
-                       **QUICK_BUILDS)
+                       PYTHONDONTWRITEBYTECODE="1", MAKEFLAGS="--no-print-directory")
     # These variables would change the tests' behaviour.
     for name in ("KEEP", "SEED", "CARGO_TARGET_DIR"):
         environment.pop(name, None)
@@ -239,7 +233,6 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(usage=__doc__)
     parser.add_argument("folders", nargs="*")
     which = parser.add_mutually_exclusive_group()
-    which.add_argument("--all", action="store_true")
     which.add_argument("--rest", action="store_true")
     which.add_argument("--long", action="store_true")
     which.add_argument("--soak", type=float, metavar="MINUTES")
@@ -256,7 +249,7 @@ def levels_of(options: argparse.Namespace) -> set[Level]:
         return {Level.SOAK}
     if options.rest or options.long:
         return {Level.CI if options.rest else Level.LONG}
-    return {Level.QUICK, Level.CI, Level.LONG} if options.all or options.folders else {Level.QUICK}
+    return {Level.QUICK, Level.CI} if options.folders else {Level.QUICK}
 
 
 def main() -> int:
@@ -268,14 +261,14 @@ def main() -> int:
             problem = "has no tests at this level" if parts_in(folder) else "is not a test suite"
             print(f"{folder} {problem}; choose from:", *names, sep="\n  ", file=sys.stderr)
             print("The tests of all Rust crates are in the suite `rust`. tests/README.md lists "
-                  "all suites.",
+                  "all suites, and says which of them only `make test-long` runs.",
                   file=sys.stderr)
             return 2
     jobs = select(options.folders, levels)
     if options.soak is not None:
         jobs = with_new_seed(jobs, options.soak, cores)
     jobs = prerequisites(jobs) + jobs
-    os.environ["RAFTCORE_PROFILE"] = "dev" if levels == {Level.QUICK} else "release"
+    os.environ["RAFTCORE_PROFILE"] = "release" if levels & {Level.LONG, Level.SOAK} else "dev"
     if options.setup and subprocess.call([ROOT / "tools/setup", setup_purpose(jobs)]):
         return 1
     LOGS.mkdir(parents=True, exist_ok=True)

@@ -1,4 +1,5 @@
 # Runs .ci/run, builds with the oldest supported Rust, and checks the crates that we depend on.
+# Every night, and when started by hand, it also runs `make test-long`.
 name: Tests
 
 on:
@@ -6,20 +7,28 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "17 4 * * 1" # a new advisory can concern an unchanged dependency
+    - cron: "17 4 * * *"
   workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: tests-${{ github.ref }}
+  group: tests-${{ github.event_name }}-${{ github.ref }} # a push must not cancel the nightly run
   cancel-in-progress: true
 
 jobs:
   tests:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        command: >-
+          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
+          && '[".ci/run"]' || '[".ci/run", "make test-long"]') }}
+    env:
+      RAFTCORE_TEST_NO_SKIP: "1"
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
@@ -38,11 +47,11 @@ jobs:
       - run: |
           rustup toolchain install 1.95.0 --profile minimal --component clippy,rustfmt
           rustup default 1.95.0
-      - run: .ci/run
+      - run: ${{ matrix.command }}
       - uses: actions/upload-artifact@330a01c490aca151604b8cf639adc76d48f6c5d4 # v5.0.0
         if: failure()
         with:
-          name: test-logs
+          name: test-logs-${{ strategy.job-index }}
           path: target/test-logs
 
   oldest-rust:

@@ -66,9 +66,6 @@ def build_example(tree: Path, example: str, name: str) -> None:
     needed because all source trees share one cargo target folder."""
     target = ROOT / "target"
     options = ["--release", "--locked", "--quiet", "--workspace", "--target-dir", target]
-    # Exclude the package store-axum, which would enable optional features of the host. If the
-    # source tree has no such package, cargo only prints a warning.
-    options += ["--exclude", "store-axum"]
     call("cargo", "build", *options, "--example", example, cwd=tree)
     shutil.copy(target / "release" / "examples" / example, BUILT / name)
 

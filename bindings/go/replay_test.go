@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
@@ -56,9 +55,9 @@ func schedulesFolder(t *testing.T) string {
 	if _, err := exec.LookPath("cargo"); err != nil {
 		skipVisibly(t, "the simulator needs cargo")
 	}
-	profile := cmp.Or(os.Getenv("RAFTCORE_PROFILE"), "release")
-	command := exec.Command("cargo", "run", "--profile", profile, "--locked", "--quiet",
-		"-p", "raft-sim", "--bin", "sim", "--", "--schedules", folder)
+	fmt.Fprintln(os.Stderr, "building and running the simulator, unoptimised")
+	command := exec.Command("cargo", "run", "--locked", "--quiet", "--bin", "sim", "--",
+		"--schedules", folder)
 	command.Dir = root
 	if output, err := command.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", command, err, output)

@@ -47,7 +47,14 @@ def is_current() -> bool:
 sys.path[:] = [folder for folder in sys.path if Path(folder).resolve() != PROJECT]
 
 if RESTARTED not in os.environ and "PYTEST_XDIST_WORKER" not in os.environ and not is_current():
-    print("Installing this checkout into target/python-env", file=sys.stderr, flush=True)
+    profile = os.environ.setdefault("RAFTCORE_PROFILE", "dev")
+    kind = "unoptimised" if profile == "dev" else "optimised"
+    print(
+        f"Building this checkout, {kind}, and installing it into target/python-env. "
+        "A first build takes some minutes.",
+        file=sys.stderr,
+        flush=True,
+    )
     if subprocess.call([ROOT / "tools/python-env"], stdout=sys.stderr):
         sys.exit("tools/python-env failed, so the tests have no package to run on")
     pytest = ENVIRONMENT / "bin/pytest"

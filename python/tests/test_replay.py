@@ -15,7 +15,7 @@ import pytest
 import raftcore as raft
 
 ROOT = Path(__file__).resolve().parents[2]
-SIM = ["cargo", "run", "--release", "--locked", "--quiet", "-p", "raft-sim", "--bin", "sim", "--"]
+SIM = ["cargo", "run", "--locked", "--quiet", "--bin", "sim", "--"]
 CAN = {"async-storage-writes", "conf-state", "reads-fail", "snapshot-busy", "nothing"}
 
 

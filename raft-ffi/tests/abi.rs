@@ -263,9 +263,11 @@ fn profile_folder() -> PathBuf {
     std::env::current_exe().unwrap().ancestors().nth(2).unwrap().to_owned()
 }
 
-/// Builds the library with this test's profile, and returns its path.
+/// Builds the library with this test's profile, and returns its path. It gets the features that
+/// `tools/build` gives it, so that cargo keeps the file that other tests are using.
 fn library() -> PathBuf {
-    build(&profile_folder(), &[])
+    let folder = profile_folder();
+    build(&folder, if folder.ends_with("debug") { &["--features=workspace-features"] } else { &[] })
 }
 
 /// Builds the library into `folder`, whose name is `debug` or `release`. The build shares this

@@ -18,8 +18,8 @@ fn check_seeds(seeds: Range<u64>, overrides: Overrides) -> Summary {
         let outcome = run(seed, &with(overrides));
         if let Some(violation) = &outcome.violation {
             panic!(
-                "seed {seed}: {violation}\nreplay: cargo run --release -p raft-sim --bin sim -- \
-                 --seed {seed}{overrides} --trace"
+                "seed {seed}: {violation}\nreplay: cargo run --profile sim -p raft-sim --bin sim \
+                 -- --seed {seed}{overrides} --trace"
             );
         }
         summary.add(&outcome.summary);

@@ -94,7 +94,7 @@ fn run_or_report<S: Scenario>(order: &mut Order, bound: Bound) -> Outcomes {
         let (events, deviations) = bound;
         let order = format!("{events}/{deviations}/{order}");
         panic!(
-            "order {order}: {text}\n  replay: HOST_EXPLORE_ORDER={order} cargo test --release \
+            "order {order}: {text}\n  replay: HOST_EXPLORE_ORDER={order} cargo test --profile sim \
              -p raftcore-host --test explore {name} -- --nocapture"
         )
     })

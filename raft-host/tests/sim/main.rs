@@ -1,8 +1,8 @@
 //! A simulation of whole hosts in virtual time, with injected faults and operator mistakes.
 //!
-//! `cargo test --release -p raftcore-host --test sim` runs the seeds 1 to 30. A failure prints its
-//! seed and the command that replays it. The test depends on real time only if `HOST_SIM_SECONDS`
-//! is set.
+//! `cargo test --profile sim -p raftcore-host --test sim` runs the seeds 1 to 30. A failure prints
+//! its seed and the command that replays it. The test depends on real time only if
+//! `HOST_SIM_SECONDS` is set.
 //!
 //! The simulation reuses parts of the test kit, from `raftcore_host::testing::parts`: the event
 //! queue, the network, the disks, the hosts' environment, and the `Referee`, which compares the
@@ -128,7 +128,7 @@ fn describe(seed: u64, failure: &Failure) -> String {
     let set = variables.filter_map(|name| Some(format!("{name}={} ", std::env::var(name).ok()?)));
     format!(
         "seed {seed}: {}: {}\n  replay: {}HOST_SIM_SEED={seed} HOST_SIM_TRACE=1 cargo test \
-         --release -p raftcore-host --test sim hosts_keep -- --nocapture",
+         --profile sim -p raftcore-host --test sim hosts_keep -- --nocapture",
         failure.kind,
         failure.text,
         set.collect::<String>()

@@ -281,7 +281,7 @@ fn tell(seed: u64, outcome: &Outcome, arguments: &Arguments) {
     let Some(violation) = &outcome.violation else { return };
     let Options { overrides, only, keep, .. } = &arguments.options;
     let mut command =
-        format!("cargo run --release -p raft-sim --bin sim -- --seed {seed}{overrides}");
+        format!("cargo run --profile sim -p raft-sim --bin sim -- --seed {seed}{overrides}");
     if let Some(only) = only {
         command.push_str(&format!(" --only {}", only.join(",")));
     }

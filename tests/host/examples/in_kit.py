@@ -2,16 +2,19 @@
 """Runs the state machines of the examples in Rust, C and C++ through the test kit.
 
 Each example is compiled with another `main`, so that it needs no test code of its own. Run
-`make lib` first. Python's examples are in python/tests/test_examples_in_kit.py; Go's have tests.
+`make demo` first. Python's examples are in python/tests/test_examples_in_kit.py; Go's have tests.
 """
 
-import json
 import re
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[3]
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
+
+from built import LIBRARY, ROOT, rust_libraries
+
 HERE = Path(__file__).resolve().parent
 
 RUST_TEST = """
@@ -46,28 +49,6 @@ def run(*command: object) -> str:
     return done.stdout
 
 
-def rust_libraries() -> list[str]:
-    """The arguments with which rustc finds the crates that the examples use."""
-    built = run(
-        "cargo",
-        "build",
-        "--locked",
-        "--quiet",
-        "--workspace",
-        "--example",
-        "shards",
-        "--message-format",
-        "json",
-    )
-    files = {
-        it["target"]["name"]: Path(it["filenames"][0])
-        for it in map(json.loads, built.splitlines())
-        if it["reason"] == "compiler-artifact"
-    }
-    crates = [f"--extern={name}={files[name]}" for name in ("raftcore_host", "serde", "crc32c")]
-    return [*crates, f"-Ldependency={files['serde'].parent}"]
-
-
 def test_rust(folder: Path) -> None:
     found = {
         str(path.relative_to(ROOT))
@@ -85,19 +66,17 @@ def test_rust(folder: Path) -> None:
         modules.append(f"mod example_{number} {{\n{code}{test}}}\n")
     source, program = folder / "examples.rs", folder / "examples"
     source.write_text("".join(modules))
-    run(
-        "rustc", "--edition=2024", "--test", "-Adead_code", *rust_libraries(), source, "-o", program
-    )
+    crates = rust_libraries("raftcore_host", "serde", "crc32c")
+    run("rustc", "--edition=2024", "--test", "-Adead_code", *crates, source, "-o", program)
     print(run(program))
 
 
 def main() -> None:
-    library = ("target/release/libraftcore.a", "-lpthread", "-ldl", "-lm")
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         for compiler, file in (("cc", "queue_in_kit.c"), ("c++", "queue_in_kit.cpp")):
             run(
-                compiler, "-Iinclude", "-Iexamples/host", HERE / file, *library, "-o", folder / "it"
+                compiler, "-Iinclude", "-Iexamples/host", HERE / file, *LIBRARY, "-o", folder / "it"
             )
             run(folder / "it")
         test_rust(folder)

@@ -1,8 +1,11 @@
 """Builds each language's driver (the program that runs the test scripts) against this repository's
 library and Python package."""
 
+import shlex
 import subprocess
 from pathlib import Path
+
+import built
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
@@ -18,7 +21,7 @@ FORMS = {
 """The call styles, such as blocking or callback, that each language's driver supports."""
 
 STRICT = "-Wall -Wextra -Wpedantic -Wshadow -Werror -Iinclude"
-LIBRARY = "target/release/libraftcore.a -pthread -ldl -lm"
+LIBRARY = shlex.join([*built.LIBRARY, "-pthread"])
 COMMANDS = {
     # `--workspace` reuses the dependencies that `cargo test` has already compiled.
     "rust": "cargo build --locked --quiet --workspace --example script-driver "
@@ -26,8 +29,8 @@ COMMANDS = {
     "c": f"cc -std=c99 -D_POSIX_C_SOURCE=200809L {STRICT} tests/host/languages/drivers/driver.c "
     f'{LIBRARY} -o "$1"',
     "cpp": f'c++ -std=c++17 {STRICT} tests/host/languages/drivers/driver.cpp {LIBRARY} -o "$1"',
-    "go": 'cd tests/host/languages/drivers/go && test -z "$(gofmt -l .)" && go vet . && '
-    'go build -o "$1" .',
+    "go": 'eval "$(bindings/go/run env)" && cd tests/host/languages/drivers/go && '
+    'test -z "$(gofmt -l .)" && go vet . && go build -tags raftcore_static -o "$1" .',
 }
 
 

@@ -19,7 +19,8 @@ PAGE = ROOT / "examples/core/kv-go/page.html"
 # Test projects reuse this repository's builds of third-party crates. Our crates come from a
 # different folder each time, so cargo rebuilds them.
 CARGO = {"CARGO_TARGET_DIR": str(ROOT / "target/dist-crates"),
-         "CARGO_BUILD_BUILD_DIR": str(ROOT / "target"), "CARGO_PROFILE_DEV_DEBUG": "none"}
+         "CARGO_BUILD_BUILD_DIR": str(ROOT / "target"), "CARGO_PROFILE_DEV_DEBUG": "false",
+         "CARGO_INCREMENTAL": "0"}
 # The `CARGO` settings, adapted for unoptimised builds by pip. pip builds a copy of this workspace,
 # which cargo's cache would confuse with the original. Setting a rustc wrapper (`env`, which changes
 # nothing) makes cargo cache the copy's builds separately.

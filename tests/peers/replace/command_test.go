@@ -98,7 +98,7 @@ func (p project) expectRefusal(sentence, command string, args ...string) {
 func TestReplaceIsIdempotentAndUndoRestoresTheProject(t *testing.T) {
 	eachVersion(t, func(t *testing.T, p project) {
 		original := p.digests()
-		p.run(script(root))
+		p.run(script(builtClone))
 		p.expectToRunOn("raftcore")
 		replaced := p.digests()
 		p.replace()
@@ -248,7 +248,8 @@ func TestTheCommandNeedsABuiltOrInstalledLibrary(t *testing.T) {
 	p := newProgram(t, "v3.7.0").with("PKG_CONFIG_PATH=", "CGO_CPPFLAGS=-DRAFTCORE_INSTALLED",
 		"PKG_CONFIG_LIBDIR="+clone.path("prefix/lib/pkgconfig"))
 	p.expectRefusal("is missing: run `make lib`", script(clone.folder))
-	clone.with("PREFIX=" + clone.path("prefix")).run(filepath.Join(root, "tools/install"))
+	install := filepath.Join(root, "tools/install")
+	clone.with("BUILD="+built, "PREFIX="+clone.path("prefix")).run(install)
 	expectText(t, "links the installed libraftcore", p.run(script(clone.folder)))
 	p.expectToRunOn("raftcore", "-tags", "raftcore_static")
 }

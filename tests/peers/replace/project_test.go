@@ -28,11 +28,33 @@ var (
 	// The path of the raftcore-replace binary. TestMain builds it once; the wrapper script would
 	// rebuild it at each call.
 	replacer = filepath.Join(root, "target", "replace", "raftcore-replace")
+	// The cargo folder of the library that is tested: see tools/build.
+	built = builtFolder()
+	// A copy of what raftcore-replace needs of this repository, in which the tested library stands
+	// where `make lib` puts the optimised one.
+	builtClone = filepath.Join(root, "target", "replace", "built-clone")
 )
 
+func builtFolder() string {
+	if os.Getenv("RAFTCORE_PROFILE") == "release" {
+		return filepath.Join(root, "target", "release")
+	}
+	return filepath.Join(root, "target", "debug")
+}
+
+const makeClone = `
+rm -rf "$1"
+mkdir -p "$1/bindings" "$1/target"
+cp -R include LICENSE "$1"
+cp -R bindings/go "$1/bindings"
+ln -s "$2" "$1/target/release"`
+
 func TestMain(m *testing.M) {
+	clone := exec.Command("sh", "-ec", makeClone, "-", builtClone, built)
+	clone.Dir = root
+	must(clone.Output())
 	build := exec.Command("go", "build", "-o", replacer, "./cmd/raftcore-replace")
-	build.Dir, build.Stderr = filepath.Join(root, "bindings/go"), os.Stderr
+	build.Dir, build.Stderr = filepath.Join(builtClone, "bindings/go"), os.Stderr
 	if err := build.Run(); err != nil {
 		panic(err)
 	}

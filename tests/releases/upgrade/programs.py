@@ -7,47 +7,30 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import tomllib
 from collections.abc import Callable
 from functools import cache, partial
 from pathlib import Path
 
+from built import LIBRARY, rust_libraries
 from processes import OWN_NETWORK
-from releases import RELEASES, ROOT, sources
+from releases import ROOT, since, sources
 
 HERE = Path(__file__).resolve().parent
 WORK = ROOT / "target/compat"
 PYTHON = str(ROOT / "target/python-env/bin/python")
-LIBRARY = [str(ROOT / "target/release/libraftcore.a"), "-lpthread", "-ldl", "-lm"]
-# Reuse the dependencies that the other test suites have compiled in target/.
-SHARED_BUILD = {"CARGO_BUILD_BUILD_DIR": str(ROOT / "target")}
+# Build a release with today's profile, to reuse the dependencies that are compiled in target/.
+SHARED_BUILD = {
+    "CARGO_BUILD_BUILD_DIR": str(ROOT / "target"),
+    "CARGO_INCREMENTAL": "0",
+    "CARGO_PROFILE_DEV_DEBUG": "false",
+}
 
 SOURCES = {".c", ".cpp", ".go", ".h", ".html", ".py", ".rs"}
 C_COMMENT = r"(?ms)^/\*.*?\*/"
 COMMENTS = {".c": C_COMMENT, ".h": C_COMMENT, ".rs": r"(?m)^//.*\n"}
 
-MANIFEST = f"""
-[package]
-name = "released-programs"
-edition = "2024"
-[workspace]
-[features]
-serde = ["dep:serde", "raftcore-host/serde"]
-axum = ["dep:axum", "axum/http1", "axum/tokio", "dep:tokio", "serde"]
-[dependencies]
-axum = {{ version = "0.8", optional = true, default-features = false }}
-bytes = "1"
-crc32c = "0.6"
-raftcore = {{ path = "{ROOT}/raft-core" }}
-raftcore-host = {{ path = "{ROOT}/raft-host" }}
-raftcore-log = {{ path = "{ROOT}/raft-log" }}
-serde = {{ version = "1", optional = true, features = ["derive"] }}
-tokio = {{ version = "1", optional = true, features = ["macros", "net", "rt", "signal"] }}
-[profile.dev]
-debug = "line-tables-only"
-[profile.dev.package.crc32c]
-opt-level = 3
-"""
+CRATES = ("axum", "bytes", "crc32c", "raftcore", "raftcore_host", "raftcore_log", "serde", "tokio")
+"""The crates that the example programs in Rust use."""
 
 
 def run(*command: str | Path, folder: Path = ROOT, **environment: str) -> None:
@@ -79,12 +62,11 @@ def code(tree: Path, path: str) -> dict[str, str]:
     }
 
 
-def is_new_in(release: str, path: str) -> bool:
-    """Whether the example program at `path` is new or changed in `release`: no earlier release has
-    the same code for it."""
-    names = list(RELEASES)
-    *earlier, own = [code(sources(name), path) for name in names[: names.index(release) + 1]]
-    return bool(own) and own not in earlier
+def is_last_with(release: str, path: str) -> bool:
+    """Whether `release` has the example program at `path`, and no later release has the same code
+    for it."""
+    own, *later = [code(sources(name), path) for name in since(release)]
+    return bool(own) and own not in later
 
 
 def other_part(release: str, path: str) -> str | None:
@@ -113,7 +95,8 @@ def build(release: str, path: str) -> list[str]:
         case ".go":
             build_go(source.parent, program)
         case ".rs":
-            build_rust(source, program)
+            crates = rust_libraries(*CRATES)
+            run("rustc", "--edition=2024", "--cap-lints=allow", *crates, source, "-o", program)
     return [str(program)]
 
 
@@ -127,18 +110,6 @@ def build_go(module: Path, program: Path) -> None:
     run("sh", "-c", script, ROOT / "bindings/go/run", program, folder=module, GOWORK=str(workspace))
 
 
-def build_rust(source: Path, program: Path) -> None:
-    crate = WORK / "crate"
-    crate.mkdir(exist_ok=True)
-    binary = f'[[bin]]\nname = "{program.name}"\npath = "{source}"\n'
-    (crate / "Cargo.toml").write_text(MANIFEST + binary)
-    shutil.copy(ROOT / "Cargo.lock", crate)
-    features = ",".join(name for name in ("axum", "serde") if f"use {name}::" in source.read_text())
-    cargo = ["cargo", "build", "--quiet", "--features", features, "--target-dir", "built"]
-    run(*cargo, folder=crate, **SHARED_BUILD)
-    shutil.copy(crate / "built/debug" / program.name, program)
-
-
 @cache
 def services(release: str) -> list[list[str]]:
     """Builds a release's kv-c, kv-go and kv-python, and returns the commands that start them."""
@@ -147,19 +118,6 @@ def services(release: str) -> list[list[str]]:
     source = find(sources(release), "examples/core/kv-c")
     run("make", "--silent", f"BUILD={folder}", "CFLAGS=-O0", *variables, folder=source)
     return [[str(folder / "kv-c")], *(build(release, path) for path in SERVICES[1:])]
-
-
-def cheap_profile(tree: Path) -> list[str]:
-    """Returns cargo options that compile a release's own crates without debug information and
-    without an incremental cache, which a single build never reads. The dependencies keep their
-    settings, so that cargo can reuse those in the shared build folder."""
-    packages = tomllib.loads((tree / "Cargo.lock").read_text())["package"]
-    return [
-        f"--config=profile.dev.package.{package['name']}.{setting}=false"
-        for package in packages
-        if "source" not in package
-        for setting in ("debug", "incremental")
-    ]
 
 
 def native_module(release: str) -> Path:
@@ -178,8 +136,7 @@ def native_module(release: str) -> Path:
             linked = Path(folder, module.name)
             cargo = ["cargo", "rustc", "--locked", "--quiet", "-p", "raftcore-python", "--lib"]
             options = ["--target-dir", str(built), "--", f"--emit=link={linked}"]
-            tree = sources(release)
-            run(*cargo, *cheap_profile(tree), *options, folder=tree, **SHARED_BUILD)
+            run(*cargo, *options, folder=sources(release), **SHARED_BUILD)
             linked.rename(module)
     return module
 
@@ -315,6 +272,9 @@ IN_OTHER_PARTS = {
     "examples/host/store-go/main.go": "tests/host/examples",
     "examples/host/tutorial/tally.py": "tests/guide",
     "examples/host/tutorial/tally2.py": "tests/guide",
+    "raft-core/examples/cluster.rs": "rust",
+    "raft-core/examples/membership.rs": "rust",
+    "raft-log/examples/durable.rs": "rust",
 }
 """The example programs whose current code another test suite (see tools/parts.py) already builds
 and runs."""

@@ -4,7 +4,9 @@
 #include "../../../../include/raftcore.h"
 #include "../../../../include/raftcore_host.h"
 #elif __has_include("../../../../include/raftcore.h")
-#error libraftcore is missing. Run `make lib` in the clone of raftcore; it needs Rust.
+#error libraftcore is missing. Run `make lib` in the clone of raftcore; it needs Rust. \
+To test this module with a quick, unoptimised build instead, run this there first: \
+`bindings/go/run install && eval "$(bindings/go/run env)"`
 #elif __has_include("libraftcore-clone.a")
 #include "raftcore_host.h"
 #elif __has_include("../../../../../../../modules.txt")

@@ -36,7 +36,8 @@ fn main() -> ExitCode {
         (Some("--seed"), Some(seed)) => seed..seed.saturating_add(1),
         _ => {
             eprintln!(
-                "usage: tests/releases/behaviour/run [--seeds COUNT | --seed SEED | --planted]"
+                "usage: tests/releases/behaviour/run [--older] [--seeds COUNT | --seed SEED | \
+                 --planted]"
             );
             return ExitCode::from(2);
         }
@@ -48,7 +49,7 @@ fn main() -> ExitCode {
 
 /// Each release against the current version, on each kind of storage that the release has.
 fn comparisons() -> impl Iterator<Item = Comparison> {
-    Version::RELEASES.iter().flat_map(|&old| {
+    Version::compared().iter().flat_map(|&old| {
         old.storages().iter().map(move |&storage| Comparison { old, new: Version::Today, storage })
     })
 }
@@ -99,9 +100,10 @@ fn name_of_last_call(difference: &Difference) -> String {
 
 fn print_difference(seed: u64, difference: &Difference, calls_shown: usize) {
     let Difference { node, calls, text, .. } = difference;
+    let older = if cfg!(feature = "older") { " --older" } else { "" };
     println!(
-        "seed {seed}, node {node}; to print all calls, run tests/releases/behaviour/run --seed \
-         {seed}"
+        "seed {seed}, node {node}; to print all calls, run tests/releases/behaviour/run{older} \
+         --seed {seed}"
     );
     for (number, call) in calls.iter().enumerate().skip(calls.len().saturating_sub(calls_shown)) {
         println!("{number:>6} {call:?}");

@@ -3,6 +3,7 @@
 #![allow(clippy::duplicate_mod, reason = "the same source is compiled for each version")]
 
 mod today;
+#[cfg(feature = "older")]
 mod v0_1_0;
 
 use crate::call::Subject;
@@ -30,8 +31,11 @@ macro_rules! release {
     };
 }
 
+#[cfg(feature = "older")]
 release!(v0_1_1, core_0_1_1, log_0_1_1, "decoded.rs");
+#[cfg(feature = "older")]
 release!(v0_1_2, core_0_1_2, log_0_1_2, "encoded.rs");
+#[cfg(feature = "older")]
 release!(v0_1_3, core_0_1_3, log_0_1_3, "encoded.rs");
 release!(v0_1_4, core_0_1_4, log_0_1_4, "encoded.rs");
 
@@ -54,8 +58,14 @@ pub enum StorageKind {
 }
 
 impl Version {
-    pub const RELEASES: &[Self] =
+    const RELEASES: &[Self] =
         &[Self::V0_1_0, Self::V0_1_1, Self::V0_1_2, Self::V0_1_3, Self::V0_1_4];
+
+    /// The releases that this build contains: the last one, or with the feature `older` all.
+    pub fn compared() -> &'static [Self] {
+        let first = if cfg!(feature = "older") { 0 } else { Self::RELEASES.len() - 1 };
+        &Self::RELEASES[first..]
+    }
 
     pub fn name(self) -> &'static str {
         match self {
@@ -76,19 +86,24 @@ impl Version {
     }
 
     pub fn subject(self, storage: StorageKind) -> Box<dyn Subject> {
-        match (self, storage) {
-            (Self::V0_1_0, StorageKind::Memory) => v0_1_0::in_memory(),
-            (Self::V0_1_0, StorageKind::Durable) => panic!("0.1.0 has no durable log"),
-            (Self::V0_1_1, StorageKind::Memory) => v0_1_1::in_memory(),
-            (Self::V0_1_1, StorageKind::Durable) => v0_1_1::durable(),
-            (Self::V0_1_2, StorageKind::Memory) => v0_1_2::in_memory(),
-            (Self::V0_1_2, StorageKind::Durable) => v0_1_2::durable(),
-            (Self::V0_1_3, StorageKind::Memory) => v0_1_3::in_memory(),
-            (Self::V0_1_3, StorageKind::Durable) => v0_1_3::durable(),
-            (Self::V0_1_4, StorageKind::Memory) => v0_1_4::in_memory(),
-            (Self::V0_1_4, StorageKind::Durable) => v0_1_4::durable(),
-            (Self::Today, StorageKind::Memory) => today::in_memory(),
-            (Self::Today, StorageKind::Durable) => today::durable(),
+        type Open = fn() -> Box<dyn Subject>;
+        let (in_memory, durable): (Open, Open) = match self {
+            #[cfg(feature = "older")]
+            Self::V0_1_0 => (v0_1_0::in_memory, || panic!("0.1.0 has no durable log")),
+            #[cfg(feature = "older")]
+            Self::V0_1_1 => (v0_1_1::in_memory, v0_1_1::durable),
+            #[cfg(feature = "older")]
+            Self::V0_1_2 => (v0_1_2::in_memory, v0_1_2::durable),
+            #[cfg(feature = "older")]
+            Self::V0_1_3 => (v0_1_3::in_memory, v0_1_3::durable),
+            Self::V0_1_4 => (v0_1_4::in_memory, v0_1_4::durable),
+            Self::Today => (today::in_memory, today::durable),
+            #[cfg(not(feature = "older"))]
+            _ => panic!("{} needs the feature `older`", self.name()),
+        };
+        match storage {
+            StorageKind::Memory => in_memory(),
+            StorageKind::Durable => durable(),
         }
     }
 }

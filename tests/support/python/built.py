@@ -1,0 +1,29 @@
+"""Locates the build that the tests use. That is the unoptimised build of `make demo`, unless
+RAFTCORE_PROFILE is `release`, as in `make test-long`."""
+
+import json
+import os
+import subprocess
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[3]
+# Set the variable too: without it, the make targets that a test calls would optimise.
+IS_OPTIMISED = os.environ.setdefault("RAFTCORE_PROFILE", "dev") == "release"
+FOLDER = ROOT / "target" / ("release" if IS_OPTIMISED else "debug")
+LIBRARY = [str(FOLDER / "libraftcore.a"), "-lpthread", "-ldl", "-lm"]
+"""The linker's arguments for the static C library."""
+
+
+def rust_libraries(*names: str) -> list[str]:
+    """Returns the arguments with which rustc finds these crates in the workspace's unoptimised
+    build. A cargo package outside the workspace would compile our crates again."""
+    build = ["cargo", "build", "--locked", "--quiet", "--workspace", "--message-format=json"]
+    targets = ["--example", "shards", "--bin", "store-axum"]
+    records = subprocess.check_output([*build, *targets], cwd=ROOT, text=True).splitlines()
+    files = {
+        record["target"]["name"]: Path(record["filenames"][0])
+        for record in map(json.loads, records)
+        if record["reason"] == "compiler-artifact" and "lib" in record["target"]["kind"]
+    }
+    crates = [f"--extern={name}={files[name]}" for name in names]
+    return [*crates, f"-Ldependency={files['serde'].parent}"]
