@@ -76,8 +76,9 @@ RUST_EXAMPLES = "\n".join(
 # `make test` skips the Rust tests whose names contain one of these texts, and the rest of .ci/run
 # runs exactly those.
 SLOW_TESTS = ["interruptions::", "soak::", "space::a_disk_of_the_documented"]
-# Without the optimiser this test takes minutes. The part raft-host/tests/sim runs it.
-OPTIMISED_TEST = "the_same_seed_reproduces_the_same_simulation_run"
+# .ci/run has this test optimised, in the part raft-host/tests/sim. Unoptimised, it also checks the
+# core's invariants, but takes minutes.
+LONG_TEST = "the_same_seed_reproduces_the_same_simulation_run"
 RUST_TESTS = "cargo test --workspace --exclude raft-sim --locked --no-fail-fast"
 # raftcore-interop-host has no tests. It gives the dependencies the features that they have above.
 SIM_TESTS = "cargo test -p raft-sim -p raftcore-interop-host --locked --no-fail-fast"
@@ -89,11 +90,12 @@ PARTS = [
         tools/python-env
         {PYTHON} -m compileall -q examples/core/kv-python"""),
     Part("rust",
-         quick=f"{RUST_TESTS} -- --skip {' --skip '.join([*SLOW_TESTS, OPTIMISED_TEST])}",
+         quick=f"{RUST_TESTS} -- --skip {' --skip '.join([*SLOW_TESTS, LONG_TEST])}",
          ci=f"""
         {RUST_TESTS} --tests -- {' '.join(SLOW_TESTS)}
         {SIM_TESTS}
         {RUST_EXAMPLES}""",
+         long=f"{RUST_TESTS} --test sim -- {LONG_TEST}",
          soak=f"env SEED=$SEED SECONDS=$DURATION {LOG_SOAK}"),
     Part("tests/sanitize", long="tests/sanitize/run"),
     Part("tests/packages/dist", long="tests/packages/dist/run", after=BUILD),

@@ -7,7 +7,7 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "17 4 * * *"
+    - cron: "17 4 * * *" # also, a new advisory can concern an unchanged dependency
   workflow_dispatch:
 
 permissions:
