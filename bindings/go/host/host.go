@@ -267,8 +267,8 @@ type MetricValues struct {
 	LogSegments uint64
 	// LogBytesInMemory is how much memory recent entries take.
 	LogBytesInMemory uint64
-	// IsSpaceShort is true when the disk is full except for the space reserved by
-	// [Options.ReserveBytes]. Writes are then rejected.
+	// IsSpaceShort is true when the disk counts as full for any member of this host: only the
+	// space reserved by [Options.ReserveBytes] is left, or a snapshot did not fit.
 	IsSpaceShort bool
 	// CertificateDays is the number of days until the certificate in use, or an intermediate one,
 	// expires. It is negative after the expiry, and zero without TLS.

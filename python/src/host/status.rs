@@ -164,8 +164,8 @@ value! {
         log_segments: u64,
         /// The size of the cache of recent entries, in bytes.
         log_bytes_in_memory: u64,
-        /// Whether the disk is full except for the host's reserved space, so that writes are
-        /// refused.
+        /// Whether the disk counts as full for any member of this host: only the reserved space is
+        /// left, or a snapshot did not fit.
         is_space_short: bool,
         /// Days until this host's certificate expires, negative once it has expired. None without
         /// TLS.

@@ -169,7 +169,8 @@ pub struct raftcore_metric_values {
     pub log_segments: u64,
     /// The memory that recent entries occupy, in bytes.
     pub log_bytes_in_memory: u64,
-    /// 1 if only the reserved space (reserve_bytes) is left on the disk, so writes are refused.
+    /// 1 if the disk counts as full for any member of this host: only the reserved space
+    /// (reserve_bytes) is left, or a snapshot did not fit.
     pub is_space_short: u32,
     /// Reserved; always zero.
     pub reserved: u32,

@@ -46,7 +46,7 @@ pub struct raftcore_command {
     pub term: u64,
 }
 
-/// A batch of one or more commands that were committed together.
+/// A batch of one or more consecutive commands. Each member forms its own batches.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_commands {

@@ -16,7 +16,8 @@ pub struct Metrics {
     pub groups: Vec<Status>,
     /// The metrics of the on-disk log, which all groups share.
     pub log: raftcore_log::Metrics,
-    /// Whether only the log's emergency reserve of disk space is left, so that writes are refused.
+    /// Whether the disk counts as full for any member of this host: the log is down to its
+    /// emergency reserve, or a snapshot did not fit.
     pub is_space_short: bool,
     /// Calls that succeeded.
     pub answered: u64,
@@ -144,7 +145,7 @@ impl Metrics {
         gauge("log_memory_bytes", "Size of the entries in memory.", self.log.bytes_in_memory)?;
         gauge(
             "is_space_short",
-            "1 if only the log's emergency reserve of disk space is left.",
+            "1 if the disk counts as full for any member of this host.",
             self.is_space_short.into(),
         )?;
         gauge("connections", "Other hosts that are connected.", self.connections)

@@ -27,11 +27,13 @@ pub trait StateMachine: Send {
     /// returned before the state is changed. Returning [`ApplyError::Failed`] stops this member.
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError>;
 
-    /// Applies commands that were committed together, and appends one result per command to
-    /// `results`, in order. Bindings override this method to cross the language boundary once per
-    /// batch. After a failure or a panic, the host uses the length of `results` to determine which
-    /// command failed. To report a failure of the whole batch, append one extra failure after the
-    /// last command's result. The host then discards all results, and blames no single command.
+    /// Applies consecutive commands, and appends one result per command to `results`, in order.
+    /// Each member forms its own batches, so the state must not depend on where a batch ends.
+    /// Bindings override this method to cross the language boundary once per batch.
+    ///
+    /// After a failure or a panic, the host uses the length of `results` to determine which command
+    /// failed. To report a failure of the whole batch, append one extra failure after the last
+    /// command's result. The host then discards all results, and blames no single command.
     fn apply_many(
         &mut self,
         commands: &[(&[u8], At)],

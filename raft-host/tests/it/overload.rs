@@ -18,7 +18,7 @@ fn slow_group() -> Engines {
 
 /// Returns three counts: the calls that succeeded, the calls that were not accepted, and all
 /// remaining calls (pending or with another error).
-fn outcomes(engines: &Engines, calls: &[Call]) -> [usize; 3] {
+pub(crate) fn outcomes(engines: &Engines, calls: &[Call]) -> [usize; 3] {
     let mut counts = [0; 3];
     for call in calls {
         match engines.answer(*call) {

@@ -126,6 +126,15 @@ impl Load {
         self.engines.run_until(|engines| applied(engines, host) == applied(engines, 1));
     }
 
+    /// Simulates another program that leaves only `bytes` free on the disk of host 1.
+    fn leave_free(&mut self, bytes: u64) {
+        // The second round takes what the compaction after the first one has freed.
+        for _ in 0..2 {
+            self.disk(1).set_capacity(Some(self.disk(1).used() + bytes));
+            self.engines.run(ELECTION_TIMEOUT);
+        }
+    }
+
     /// Simulates another program filling the disk of host 1, and writes until the host refuses
     /// commands.
     fn fill_from_outside(&mut self) {
@@ -756,15 +765,29 @@ fn the_disk_is_full_only_for_a_group_whose_snapshot_does_not_fit() {
         let groups = &load.engines.sides[&1].outside.metrics.groups;
         [groups[0].is_ready, groups[1].is_ready]
     };
-    // The second round takes what the compaction after the first one has freed.
-    for _ in 0..2 {
-        load.disk(1).set_capacity(Some(load.disk(1).used() + STATE - 4 * FILE));
-        load.engines.run(ELECTION_TIMEOUT);
+    let is_space_short = |load: &Load| load.engines.sides[&1].outside.metrics.is_space_short;
+    load.engines.write(1, "x");
+    load.leave_free(STATE - 4 * FILE);
+    assert_eq!((ready(&load), is_space_short(&load)), ([true, true], false));
+    let snapshot = load.engines.operate(1, OperationKind::Snapshot);
+    load.engines.wait(snapshot).unwrap_err();
+    // The host keeps trying, so the state lasts while the group is idle.
+    for _ in 0..3 {
+        load.engines.run(7 * ELECTION_TIMEOUT);
+        assert_eq!((ready(&load), is_space_short(&load)), ([false, true], true));
     }
-    assert_eq!(ready(&load), [false, true]);
     load.write_to_second_group(4 * STATE);
-    assert_eq!(load.count_warnings(1, "next snapshot does not fit"), 1);
     load.disk(1).set_capacity(None);
-    load.engines.run(2 * ELECTION_TIMEOUT);
-    assert_eq!(ready(&load), [true, true]);
+    load.engines.run(6 * ELECTION_TIMEOUT);
+    assert_eq!((ready(&load), is_space_short(&load)), ([true, true], false));
+}
+
+#[test]
+fn a_drained_group_accepts_commands_although_its_last_snapshot_would_not_fit() {
+    let mut load = Load::new(1, 1, small_files);
+    load.fill_first_group();
+    (0..STATE / ROW).for_each(|row| load.engines.write(1, &format!("set:{row}:")));
+    load.leave_free(STATE - 4 * FILE);
+    load.engines.write(1, "x");
+    assert!(load.engines.status(1).is_ready);
 }

@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use raftcore::Index;
 
+use crate::engine::context::Context;
+
 #[derive(Default)]
 pub(crate) struct ApplyWait {
     round: Option<Round>,
@@ -56,12 +58,19 @@ impl ApplyWait {
     }
 
     /// The duration of the last round, or of the running one if that is longer.
+    pub(super) fn round(&self, context: &Context) -> Duration {
+        let now = context.out.stopwatch;
+        self.last.max(now.saturating_sub(self.round.as_ref().map_or(now, |round| round.began)))
+    }
+
+    /// How long committed entries wait to be applied.
     ///
-    /// A smaller window would not shorten the fixed cost, so only the rest counts. It counts as
-    /// `target` if it fills the round up to `target`, or to twice the fixed cost if that is more.
-    pub(crate) fn wait(&self, now: Duration, target: Duration) -> Duration {
-        let running = self.round.as_ref().map(|round| now.saturating_sub(round.began));
-        let wait = self.last.max(running.unwrap_or_default());
+    /// A smaller window would not shorten the fixed cost, so only the rest of the round counts. It
+    /// counts as the target if it fills the round up to the target, or to twice the fixed cost if
+    /// that is more.
+    pub(crate) fn wait(&self, context: &Context) -> Duration {
+        let wait = self.round(context);
+        let target = context.target_wait();
         // Commands of unequal cost can look like a fixed cost, so some of the round always counts.
         let fixed_cost = self.fixed_cost.min(wait * 4 / 5);
         let allowed = target.saturating_sub(fixed_cost).max(fixed_cost);

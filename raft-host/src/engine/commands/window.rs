@@ -5,39 +5,45 @@
 //! be refused. One measurement steers the window: how long committed entries wait to be applied,
 //! here or on a majority of the voters, whichever is longer. As in TCP, the window grows while that
 //! wait is short, and shrinks while it is long.
+//!
+//! The host sends one window in each period, which is the time that applying a window takes. So a
+//! round trip does not limit the rate: if it spans several periods, as many windows are in flight.
 
 use std::time::Duration;
 
+use super::apply_wait::ApplyWait;
 use crate::engine::context::Context;
 
 /// The size of the window at the start, in commands. An unused window does not stay larger.
-const FIRST_SIZE: usize = 64;
+const FIRST_SIZE: f64 = 64.0;
 /// The window grows by at most this factor at a time, and to at most this multiple of its use.
-const GROWTH: usize = 4;
+const GROWTH: f64 = 4.0;
 
+/// Amounts are in commands. They are fractions, because a tick may be shorter than one command.
 #[derive(Debug, Default)]
 pub(crate) struct Window {
-    size: usize,
-    /// The most commands in flight since the last tick.
-    peak: usize,
+    size: f64,
     /// The size up to which the wait stays far below the target. Beyond it, the window grows more
     /// slowly: other hosts and groups may be filling theirs too, and reports take time to arrive.
-    safe_size: usize,
-    pub(crate) is_applying: bool,
-    /// Whether the state machine has run dry during a round trip. The next window is then
-    /// replicated while it applies one.
-    pub(crate) overlaps: bool,
+    safe_size: f64,
+    pub(super) in_flight: f64,
+    /// The commands that were sent, less one window for each period since then.
+    recent: f64,
+    /// The most commands in flight since the last tick.
+    peak: f64,
     /// This host's commands that were applied since the last measurement.
-    applied: usize,
-    /// `Some` while the majority waits longer than this member. A command that is applied here then
-    /// still waits there. So the host sends only one window in each period of the majority's wait.
-    period: Option<Period>,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Period {
-    began: Duration,
-    sent: usize,
+    applied: f64,
+    /// How long the last of them took to be committed, and the number of periods in that time.
+    round_trip: Duration,
+    periods: f64,
+    /// When the last of the entries that are being applied arrived as committed.
+    pub(crate) committed: Duration,
+    /// Whether the majority waits longer than this member. A command that is applied here then
+    /// still waits there, so it makes no room for another. Instead, the whole window is free again
+    /// after each wait of the majority.
+    is_throttled: bool,
+    /// When that last happened.
+    renewed: Duration,
 }
 
 impl Window {
@@ -46,77 +52,83 @@ impl Window {
     }
 
     /// How many more commands may be sent now.
-    pub(super) fn room(&self, in_flight: usize) -> usize {
-        let windows = if self.is_applying && self.overlaps { 2 } else { 1 };
-        let size = self.size * windows;
+    pub(super) fn room(&self) -> usize {
+        // Commands must not pile up while nothing is committed, but a round trip may take longer
+        // than the last one.
+        let most = (self.size * (1.0 + 2.0 * self.periods)).round();
         // Two commands are sent together, or each batch would hold only one of them.
-        let room = if windows == 1 && size == 2 && in_flight > 0 {
-            0
-        } else {
-            size.saturating_sub(in_flight)
-        };
-        room.min(self.period.map_or(room, |period| self.size.saturating_sub(period.sent)))
+        if most == 2.0 && self.in_flight > 0.0 {
+            return 0;
+        }
+        (most - self.in_flight).min(self.size - self.recent).ceil() as usize
     }
 
-    pub(super) fn on_sent(&mut self, commands: usize, in_flight: usize) {
-        self.peak = self.peak.max(in_flight);
-        if let Some(period) = &mut self.period {
-            period.sent += commands;
+    pub(super) fn on_sent(&mut self, commands: usize) {
+        self.in_flight += commands as f64;
+        self.recent += commands as f64;
+        self.peak = self.peak.max(self.in_flight);
+    }
+
+    pub(super) fn on_removed(&mut self, commands: usize) {
+        self.in_flight -= commands as f64;
+        if !self.is_throttled {
+            self.recent = self.recent.min(self.in_flight);
         }
     }
 
-    pub(super) const fn on_applied(&mut self, commands: usize) {
-        self.applied += commands;
+    pub(super) fn on_applied(&mut self, commands: usize, sent: Duration) {
+        self.applied += commands as f64;
+        self.round_trip = self.committed.saturating_sub(sent);
     }
 
     /// Called with each new measurement of this member's wait.
     pub(crate) fn on_own_wait(&mut self, wait: Duration, context: &Context) {
         let commands = std::mem::take(&mut self.applied);
-        if self.period.is_none() {
+        if !self.is_throttled {
             self.resize(commands, wait, context);
         }
     }
 
-    pub(crate) fn tick(
-        &mut self,
-        in_flight: usize,
-        own_wait: Duration,
-        majority_wait: Duration,
-        context: &Context,
-    ) {
-        let used = self.period.map_or(0, |period| period.sent).max(self.peak);
-        self.safe_size = self.safe_size.min(FIRST_SIZE.max(used * GROWTH));
-        self.peak = in_flight;
-        let now = context.now();
+    pub(crate) fn tick(&mut self, own: &ApplyWait, majority_wait: Duration, context: &Context) {
         let tick = context.tick();
-        // Reports are a tick old, so a smaller difference than that does not begin the periods.
-        let limit = if self.period.is_some() { own_wait.min(tick) } else { own_wait + tick };
-        let period =
-            self.period.unwrap_or(Period { began: Duration::ZERO, sent: used.min(self.size) });
-        if majority_wait <= limit {
-            self.period = None;
-            self.size = self.size.min(self.safe_size.max(used.max(1) * 2));
-        } else if now + tick > period.began + majority_wait.min(context.election_timeout()) {
+        let own_wait = own.wait(context);
+        // Reports are a tick old, so a smaller difference than that means nothing. But while
+        // throttling holds commands back, it may be the only reason for a short wait.
+        let holds_back = self.is_throttled && self.recent >= self.size;
+        self.is_throttled = majority_wait > if holds_back { own_wait } else { own_wait + tick };
+        let used = std::mem::replace(&mut self.peak, self.in_flight).max(self.recent);
+        let period = context.target_wait().max(own.round(context));
+        self.periods = self.round_trip.div_duration_f64(period);
+        self.safe_size = self.safe_size.min(FIRST_SIZE.max(used * GROWTH));
+        if !self.is_throttled {
+            self.size = self.size.min(self.safe_size.max(used.max(1.0) * 2.0));
+            // A window that has shrunk owes nothing for its former size.
+            let paid = self.size * tick.div_duration_f64(period);
+            self.recent = (self.recent - paid).clamp(0.0, self.size);
+        } else if context.now() + tick
+            > self.renewed + majority_wait.min(context.election_timeout())
+        {
             // The wait is that of an earlier period. A full correction would overshoot.
-            let wait = (majority_wait.max(own_wait) + context.target_wait()) / 2;
-            self.resize(period.sent, wait, context);
-            self.period = Some(Period { began: now, sent: 0 });
+            self.resize(used.min(self.size), (majority_wait + context.target_wait()) / 2, context);
+            self.recent = 0.0;
+            self.renewed = context.now();
         }
     }
 
     /// Scales the window by how far the wait of these commands was below or above the target.
     /// Rounding up lets a small window gain on the large windows of other hosts and groups.
-    fn resize(&mut self, commands: usize, wait: Duration, context: &Context) {
-        if commands == 0 {
+    fn resize(&mut self, commands: f64, wait: Duration, context: &Context) {
+        if commands == 0.0 {
             return;
         }
-        let scaled = commands as f64 * context.target_wait().div_duration_f64(wait);
-        let scaled = scaled.ceil() as usize;
-        let most = FIRST_SIZE.max(self.peak * GROWTH).min(self.size + commands * (GROWTH - 1));
-        self.safe_size = (scaled / GROWTH).clamp(1, most);
+        let scaled = (commands * context.target_wait().div_duration_f64(wait)).ceil();
+        let most = FIRST_SIZE.max(self.peak * GROWTH).min(self.size + commands * (GROWTH - 1.0));
+        self.safe_size = (scaled / GROWTH).clamp(1.0, most);
         // The wait of a single command may be all fixed cost. Only a larger batch can tell.
-        let may_try = self.size > 1 || wait * 2 < context.election_timeout();
-        let least = if commands == 1 && may_try { 2 } else { 1 };
-        self.size = scaled.min(self.safe_size.max(self.size + commands)).max(least);
+        let may_try = self.size > 1.0 || wait * 2 < context.election_timeout();
+        let least = if commands == 1.0 && may_try { 2.0 } else { 1.0 };
+        // A few commands say little about many.
+        let grown = (commands * GROWTH).clamp(self.size, self.size + commands);
+        self.size = scaled.min(self.safe_size.max(grown)).max(least);
     }
 }

@@ -87,15 +87,6 @@ impl Engine {
         let saving = usage.groups.iter().filter(|it| saves.is_running(GroupId(it.id)));
         let saved: u64 = saving.map(|it| it.snapshot + it.uncovered).sum();
         disk.space.on_survey(plan.limits, saved.saturating_add(self.incoming.bytes()));
-        // A snapshot that is being written takes some of the space that it needs.
-        if saved == 0 && self.incoming.bytes() == 0 && disk.space.too_large != plan.too_large {
-            let before = std::mem::replace(&mut disk.space.too_large, plan.too_large.clone());
-            for id in plan.too_large.iter().filter(|id| !before.contains(id)) {
-                let reason = "the disk is full: the group's next snapshot does not fit".to_owned();
-                self.context.out.event(Event::Warning { group: id.0, reason });
-            }
-            self.groups.tick_all();
-        }
         plan
     }
 

@@ -252,12 +252,16 @@ impl Engine {
         self.inputs.done.shrink_to(KEPT_ITEMS);
         self.inputs.requests.shrink_to(KEPT_ITEMS);
         self.inputs.operations.shrink_to(KEPT_ITEMS);
+        // A member that lacks room gets ticks, because it keeps trying to save or receive.
+        let mut ticked =
+            self.groups.ticked_ids().into_iter().filter_map(|id| self.groups.running(id));
+        let lacks_room = ticked.any(|it| it.lacks_room(&self.context));
         let Context { out, disk, peers, .. } = &mut self.context;
         out.shrink();
         disk.space.tick(&disk.folder);
         let metrics = &mut out.metrics;
         metrics.log = disk.folder.metrics();
-        metrics.is_space_short = disk.is_space_short;
+        metrics.is_space_short = disk.is_space_short || lacks_room;
         metrics.connections = peers.directory.count_connected();
         out.publish_host(Contacts { now, last_heard: peers.directory.last_heard() });
     }

@@ -18,6 +18,10 @@ use crate::engine::state::sessions::{Known, Outcome, Sessions};
 use crate::types::error::{Answer, Error, number_answer};
 use crate::types::state_machine::{ApplyError, At, StateMachine};
 
+/// Consecutive commands without a session or request id. They share one call of `apply_many`, even
+/// across entries, because each call may have a high fixed cost.
+type Plain<'a> = Vec<(&'a [u8], At)>;
+
 /// The committed entries that one job applies to the state machine, and the results of their
 /// commands. This struct also holds the host's replicated state that commands can change, such as
 /// sessions and request ids.
@@ -82,31 +86,37 @@ impl Application {
         state.requests = std::mem::take(&mut self.requests);
     }
 
-    pub(super) const fn has_failed(&self) -> bool {
-        self.failure.is_some()
-    }
-
     pub(super) fn run(&mut self, machine: &mut Machine) {
         let batches = std::mem::take(&mut self.batches);
         let after = self.after;
         let entries = batches.iter().flat_map(|batch| batch.entries.iter());
+        // Each entry so far, with the results of this job and the group's commands before it.
+        let mut starts = Vec::new();
+        let mut plain = Plain::new();
+        let mut applied = Ok(());
         for entry in entries.filter(|entry| entry.index > after) {
-            let first = self.results.len();
+            let first = self.results.len() + plain.len();
+            starts.push((entry.index, first, self.commands));
             self.notes.iter_mut().for_each(|notes| notes.on_entry(entry.position(), first));
-            let applied = guarded(|| self.apply_entry(entry, machine)).and_then(|it| it);
-            if let Err(mut failure) = applied {
-                if let Failure::InCommand { command, place, .. } = &mut failure {
-                    self.commands = *command - 1;
-                    *place = (self.results.len() - first) as u32;
-                }
-                self.failure = Some((entry.index, failure));
-            }
-            if self.has_failed() || self.to_digest.is_some() {
+            applied = guarded(|| self.apply_entry(entry, &mut plain, machine)).and_then(|it| it);
+            if applied.is_err() || self.to_digest.is_some() {
                 break;
             }
         }
+        // A failure belongs to the first command that has no result.
+        if let Err(mut failure) = apply_plain(machine, &mut plain, &mut self.results).and(applied)
+            && let Some(&(entry, first, commands)) =
+                starts.iter().rfind(|it| it.1 <= self.results.len())
+        {
+            self.commands = commands;
+            if let Failure::InCommand { command, place, .. } = &mut failure {
+                self.commands = *command - 1;
+                *place = (self.results.len() - first) as u32;
+            }
+            self.failure = Some((entry, failure));
+        }
         self.batches = batches;
-        self.notes.take().into_iter().for_each(|notes| notes.end(self.has_failed()));
+        self.notes.take().into_iter().for_each(|notes| notes.end(self.failure.is_some()));
     }
 
     /// Runs `apply` for the current command. If commands are being applied one by one after a
@@ -121,10 +131,17 @@ impl Application {
         result
     }
 
-    fn apply_entry(&mut self, entry: &Entry, machine: &mut Machine) -> Result<(), Failure> {
+    /// Applies an entry, except for its last plain commands, which stay in `plain`.
+    fn apply_entry<'a>(
+        &mut self,
+        entry: &'a Entry,
+        plain: &mut Plain<'a>,
+        machine: &mut Machine,
+    ) -> Result<(), Failure> {
         let (time, mut parts) = match Contents::of(entry)? {
             Contents::Commands(time, parts) => (time, parts),
             Contents::Decision(Decision::RaiseVersion(version)) => {
+                apply_plain(machine, plain, &mut self.results)?;
                 machine.raise_version(version);
                 return Ok(());
             }
@@ -137,37 +154,30 @@ impl Application {
         self.requests.expire(self.time);
         while !parts.is_empty() {
             let part = Part::take(&mut parts).ok_or(Failure::UnknownFormat)?;
-            self.apply_part(part, entry.index, machine)?;
+            plain.reserve(part.count as usize);
+            let end = self.results.len() + plain.len() + part.count as usize;
+            for (kind, body) in part {
+                if kind == Kind::Plain && !self.is_next_skipped() {
+                    plain.push((body, self.next_at()));
+                    if self.notes.as_ref().is_some_and(Notes::is_stepping) {
+                        self.noted(|results| apply_plain(machine, plain, results))?;
+                    }
+                    continue;
+                }
+                apply_plain(machine, plain, &mut self.results)?;
+                let command = Command::read(kind, body).ok_or(Failure::UnknownFormat)?;
+                let result = self.apply_special(command, entry.index, machine)?;
+                self.results.push(result);
+            }
+            if self.results.len() + plain.len() != end {
+                return Err(Failure::UnknownFormat);
+            }
+        }
+        // The notes would blame a later entry for a crash in these commands.
+        if self.notes.is_some() {
+            apply_plain(machine, plain, &mut self.results)?;
         }
         Ok(())
-    }
-
-    /// Applies a batch of commands from one host, and adds a result for each command.
-    fn apply_part(
-        &mut self,
-        part: Part<'_>,
-        index: Index,
-        machine: &mut Machine,
-    ) -> Result<(), Failure> {
-        let count = part.count as usize;
-        let mut plain = Vec::with_capacity(count);
-        let end = self.results.len() + count;
-        self.results.reserve(count);
-        for (kind, body) in part {
-            if kind == Kind::Plain && !self.is_next_skipped() {
-                plain.push((body, self.next_at()));
-                if self.notes.as_ref().is_some_and(Notes::is_stepping) {
-                    self.noted(|results| apply_plain(&mut *machine.program, &mut plain, results))?;
-                }
-                continue;
-            }
-            apply_plain(&mut *machine.program, &mut plain, &mut self.results)?;
-            let command = Command::read(kind, body).ok_or(Failure::UnknownFormat)?;
-            let result = self.apply_special(command, index, machine)?;
-            self.results.push(result);
-        }
-        apply_plain(&mut *machine.program, &mut plain, &mut self.results)?;
-        if self.results.len() == end { Ok(()) } else { Err(Failure::UnknownFormat) }
     }
 
     const fn next_at(&mut self) -> At {
@@ -302,18 +312,19 @@ impl Application {
     }
 }
 
-/// Applies plain commands (without a session or request id) to the state machine, and appends their
-/// results.
+/// Takes the plain commands, applies them in one call, and appends their results.
 fn apply_plain(
-    machine: &mut dyn StateMachine,
-    commands: &mut Vec<(&[u8], At)>,
+    machine: &mut Machine,
+    plain: &mut Plain<'_>,
     results: &mut Vec<Answer>,
 ) -> Result<(), Failure> {
-    if commands.is_empty() {
+    if plain.is_empty() {
         return Ok(());
     }
+    let commands = &std::mem::take(plain);
+    results.reserve(commands.len());
     let mut outcomes = Vec::with_capacity(commands.len());
-    let panic = guarded(|| machine.apply_many(commands, &mut outcomes)).err();
+    let panic = guarded(|| machine.program.apply_many(commands, &mut outcomes)).err();
     let count = outcomes.len();
     if let Some(Err(ApplyError::Failed(reason))) = outcomes.get(commands.len()) {
         return Err(Failure::MachineFailed(reason.clone()));
@@ -324,17 +335,15 @@ fn apply_plain(
     if count > commands.len() || count < commands.len() && !has_failed && panic.is_none() {
         return Err(Failure::WrongResultCount { results: count, commands: commands.len() });
     }
-    for (outcome, (_, at)) in outcomes.into_iter().zip(&*commands) {
+    for (outcome, (_, at)) in outcomes.into_iter().zip(commands) {
         let outcome = checked(outcome).map_err(|cause| in_command(*at, cause))?;
         results.push(outcome.map_err(Error::rejected));
     }
     match (panic, commands.get(count)) {
-        (Some(cause), Some((_, at))) => return Err(in_command(*at, cause)),
-        (Some(cause), None) => return Err(cause),
-        (None, _) => {}
+        (Some(cause), Some((_, at))) => Err(in_command(*at, cause)),
+        (Some(cause), None) => Err(cause),
+        (None, _) => Ok(()),
     }
-    commands.clear();
-    Ok(())
 }
 
 /// Wraps `cause` in a failure that names the index of the failed command. The field `place`, the

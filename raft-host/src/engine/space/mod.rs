@@ -7,7 +7,6 @@ pub(crate) mod policy;
 use raftcore::Entries;
 use raftcore_log::{Folder, Usage};
 
-use crate::engine::ids::GroupId;
 use crate::types::options::Options;
 use policy::Limits;
 
@@ -17,7 +16,6 @@ const SECTOR_BYTES: u64 = 512;
 #[derive(Debug, Default)]
 pub(crate) struct Space {
     pub(crate) limits: Limits,
-    pub(crate) too_large: Vec<GroupId>,
     /// Whether, at the last sync, the log had no disk space left except its emergency reserve.
     pub(crate) is_short: bool,
     /// The unused space in the log's allocated files, in bytes, as of the last sync.
@@ -65,8 +63,7 @@ impl Space {
     pub(crate) fn tick(&mut self, folder: &Folder) {
         let Limits { free, ample, .. } = self.limits;
         let has_changed = folder.free_bytes().unwrap_or(ample).min(ample) != free.min(ample);
-        let is_full = self.is_short || !self.too_large.is_empty();
-        self.is_survey_due |= has_changed || is_full || self.claimed > 0;
+        self.is_survey_due |= has_changed || self.is_short || self.claimed > 0;
     }
 
     /// Returns whether the disk has room for `bytes` more bytes of log entries. If so, counts that

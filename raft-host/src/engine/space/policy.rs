@@ -26,8 +26,6 @@ pub(crate) struct Plan {
     /// Whether they still keep the entries that a connected member lacks.
     pub(crate) keeps_for_members: bool,
     pub(crate) to_save: Vec<GroupId>,
-    /// The groups whose next snapshot does not fit. The disk is full for them alone.
-    pub(crate) too_large: Vec<GroupId>,
 }
 
 /// The part of a [`Plan`] that holds until the next measurement. Sizes are in bytes.
@@ -63,7 +61,6 @@ pub(crate) fn plan(
     let ample = room + 3 * file + sum(|group| group.uncovered);
     let after_compaction = free.saturating_add(sum(|group| group.covered));
     let is_full = after_compaction < MIN_SNAPSHOT_BYTES;
-    let too_large = usage.groups.iter().filter(|group| group.snapshot > after_compaction);
     let is_exhausted = has_failed || is_full;
     let is_tight = is_exhausted || free < ample;
 
@@ -111,6 +108,5 @@ pub(crate) fn plan(
         to_compact: ids(to_compact),
         keeps_for_members: !is_exhausted && free >= room + 2 * file,
         to_save: ids(to_save),
-        too_large: ids(too_large.collect()),
     }
 }

@@ -119,13 +119,14 @@ pub(crate) struct Proposals {
     pushed: u64,
     /// The `number` of the latest command that was applied.
     last_applied: u64,
+    /// The highest `number` with which a batch began that the leader has turned back.
+    turned_back: u64,
     queue: VecDeque<Proposal>,
     queued_bytes: usize,
     /// The batches that were proposed and are not applied yet, sorted by the sequence number of
     /// their first call.
     in_flight: VecDeque<InFlight>,
     in_flight_bytes: usize,
-    in_flight_commands: usize,
     pub(crate) window: Window,
     /// The limit for `in_flight_bytes`. One command may exceed it.
     pub(crate) max_bytes: usize,
@@ -133,8 +134,7 @@ pub(crate) struct Proposals {
     /// Set after a reconnection to the leader. The in-flight commands from this call number onwards
     /// must be forwarded to the leader again.
     forward_again_from: Option<u64>,
-    /// On the leader: commands that other hosts forwarded in this iteration of the engine's loop,
-    /// and that are not proposed yet.
+    /// On the leader: commands that other hosts have forwarded, and that are not proposed yet.
     forwarded: Vec<Forwarded>,
     /// On the leader: identifies the last batch of commands that each `Origin` (proposing process)
     /// has forwarded in this term. The value is the number of the batch's first command. It lets
@@ -176,10 +176,6 @@ impl Proposals {
         self.queue.push_back(Proposal { number: self.pushed, ..proposal });
     }
 
-    pub(crate) const fn in_flight(&self) -> usize {
-        self.in_flight_commands
-    }
-
     /// When the oldest commands in flight were proposed.
     pub(crate) fn in_flight_since(&self) -> Option<Duration> {
         self.in_flight.front().map(|flight| flight.since)
@@ -191,20 +187,20 @@ impl Proposals {
             Some(next) if next.is_urgent() => {
                 (self.queue.partition_point(Proposal::is_urgent), MAX_BATCH_BYTES)
             }
-            Some(next) if self.in_flight_bytes < self.max_bytes && self.is_in_order(next) => (
-                self.window.room(self.in_flight_commands),
-                MAX_BATCH_BYTES.min(self.max_bytes - self.in_flight_bytes),
-            ),
+            Some(next) if self.in_flight_bytes < self.max_bytes && self.is_in_order(next) => {
+                (self.window.room(), MAX_BATCH_BYTES.min(self.max_bytes - self.in_flight_bytes))
+            }
             _ => (0, 0),
         }
     }
 
     /// Whether sending this command keeps the order of the calls. Commands of an earlier term may
-    /// have to be proposed again first. And after a refusal, the leader may accept later commands.
+    /// have to be proposed again first. And a leader that has turned commands back may accept the
+    /// next ones at any moment, so only one batch is in flight until they are applied.
     fn is_in_order(&self, next: &Proposal) -> bool {
         let last = self.in_flight.iter().rfind(|flight| !flight.calls[0].is_urgent());
         next.number > self.last_applied
-            && last.is_none_or(|it| it.term == self.term && it.calls[0].number < next.number)
+            && last.is_none_or(|it| it.term == self.term && self.last_applied >= self.turned_back)
     }
 
     /// The memory used by all queued and in-flight commands.
@@ -214,8 +210,7 @@ impl Proposals {
 
     fn add_flight(&mut self, flight: InFlight) {
         self.in_flight_bytes += flight.calls.iter().map(Proposal::bytes).sum::<usize>();
-        self.in_flight_commands += flight.calls.len();
-        self.window.on_sent(flight.calls.len(), self.in_flight_commands);
+        self.window.on_sent(flight.calls.len());
         self.in_flight.push_back(flight);
     }
 
@@ -223,16 +218,12 @@ impl Proposals {
         let place = self.in_flight.binary_search_by_key(&first, |flight| flight.first).ok()?;
         let flight = self.in_flight.remove(place)?;
         self.in_flight_bytes -= flight.calls.iter().map(Proposal::bytes).sum::<usize>();
-        self.in_flight_commands -= flight.calls.len();
+        self.window.on_removed(flight.calls.len());
         Some(flight)
     }
 
     pub(crate) fn is_waiting(&self) -> bool {
-        self.may_send() || self.has_forwarded() || self.forward_again_from.is_some()
-    }
-
-    pub(crate) const fn has_forwarded(&self) -> bool {
-        !self.forwarded.is_empty()
+        self.may_send() || !self.forwarded.is_empty() || self.forward_again_from.is_some()
     }
 
     fn may_send(&self) -> bool {
@@ -313,7 +304,7 @@ impl Proposals {
             (None, entry, Vec::new())
         };
         let mut forwarded = Vec::new();
-        while entry.len() < MAX_BATCH_BYTES && self.has_forwarded() {
+        while entry.len() < MAX_BATCH_BYTES && !self.forwarded.is_empty() {
             let next = self.forwarded.remove(0);
             entry.put_raw(&next.part);
             forwarded.push(next);
@@ -324,18 +315,26 @@ impl Proposals {
     /// Records that this host, as the leader, has appended a batch to its log.
     pub(crate) fn on_appended(&mut self, batch: Batch, term: u64, since: Duration) {
         if let Some(first) = batch.first {
-            let in_flight = InFlight { first, term, calls: batch.calls, part: Bytes::new(), since };
-            self.add_flight(in_flight);
+            self.add_flight(InFlight {
+                first,
+                term,
+                calls: batch.calls,
+                part: Bytes::new(),
+                since,
+            });
         }
     }
 
-    /// Handles a batch of commands that was not appended to the log. Requeues the commands that
-    /// were proposed on this host. Returns the commands that other members forwarded; the caller
-    /// must send those members a refusal.
-    pub(crate) fn on_not_appended(&mut self, batch: Batch) -> Vec<Forwarded> {
+    /// Requeues the local and the forwarded commands of a batch that was not appended to the log.
+    pub(crate) fn on_not_appended(&mut self, batch: Batch) {
         self.put_back(batch.calls);
-        let mut refused = batch.forwarded;
-        refused.append(&mut self.forwarded);
+        self.forwarded.splice(..0, batch.forwarded);
+    }
+
+    /// Takes the commands that other members have forwarded. The caller must send those members a
+    /// refusal.
+    pub(crate) fn refuse_forwarded(&mut self) -> Vec<Forwarded> {
+        let refused = std::mem::take(&mut self.forwarded);
         self.refused.extend(refused.iter().map(|part| (part.origin, part.first)));
         self.refused.drain(..self.refused.len().saturating_sub(MAX_REFUSALS));
         refused
@@ -368,8 +367,7 @@ impl Proposals {
         }
         let (first, part, calls) = self.next_part(Vec::with_capacity(self.next_bytes()));
         let part = Bytes::from(part);
-        let in_flight = InFlight { first, term, calls, part: part.clone(), since };
-        self.add_flight(in_flight);
+        self.add_flight(InFlight { first, term, calls, part: part.clone(), since });
         Some(part)
     }
 
@@ -419,9 +417,11 @@ impl Proposals {
             return;
         }
         let Some(flight) = self.remove_flight(first) else { return };
-        let Some(reason) = reason else { return self.put_back(flight.calls) };
-        let error = Error::not_accepted(reason);
-        flight.calls.iter().for_each(|proposal| proposal.answer(Err(error.clone()), out));
+        let Some(reason) = reason else {
+            self.turned_back = self.turned_back.max(flight.calls[0].number);
+            return self.put_back(flight.calls);
+        };
+        flight.calls.iter().for_each(|it| it.answer(Err(Error::not_accepted(&reason)), out));
     }
 
     /// Returns `answer` to every in-flight call that proposed `command`. This is for commands whose
@@ -453,9 +453,9 @@ impl Proposals {
         }
         let flight = self.remove_flight(part.first)?;
         out.metrics.commit_times.observe(out.stopwatch.saturating_sub(flight.since));
-        if !flight.calls[0].is_urgent() {
-            self.window.on_applied(flight.calls.len());
-            self.last_applied = flight.calls[0].number;
+        if let Some(last) = flight.calls.last().filter(|last| !last.is_urgent()) {
+            self.window.on_applied(flight.calls.len(), flight.since);
+            self.last_applied = last.number;
         }
         Some(flight.calls)
     }
@@ -478,8 +478,7 @@ impl Proposals {
     /// in-flight commands whose results this host never saw.
     pub(crate) fn on_snapshot(&mut self, term: u64, out: &mut Outbox) {
         let overtaken = self.take_in_flight(|flight| flight.term <= term);
-        let reason = "this member restored a snapshot that may contain the command";
-        let error = Error::unknown(reason);
+        let error = Error::unknown("this member restored a snapshot that may contain the command");
         // A requeued command must not be applied after later ones that the snapshot contains.
         let latest = overtaken.iter().map(|flight| flight.calls[0].number).max().unwrap_or(0);
         self.refuse_queued(out, |it| {
@@ -520,12 +519,12 @@ impl Proposals {
     }
 
     /// Refuses the commands that have waited behind others for three quarters of their timeout.
-    /// Sent any later, they would risk an unknown outcome. Also refuses those that later commands
-    /// have overtaken.
+    /// Sent any later, they would risk an unknown outcome. `late` gets the time of the call. Also
+    /// refuses the commands that later ones have overtaken.
     pub(crate) fn refuse_late(
         &mut self,
         now: Duration,
-        late: impl Fn() -> Error,
+        late: impl Fn(Duration) -> Error,
         out: &mut Outbox,
     ) {
         if self.queue.len() <= self.room().0 {
@@ -536,7 +535,7 @@ impl Proposals {
             let is_late = it.deadline.saturating_sub(now) <= now.saturating_sub(it.began) / 3;
             let is_overtaken = it.number < last_applied;
             (!it.is_urgent() && (is_late || is_overtaken))
-                .then(|| if is_overtaken { Error::not_accepted(OVERTAKEN) } else { late() })
+                .then(|| if is_overtaken { Error::not_accepted(OVERTAKEN) } else { late(it.began) })
         });
     }
 
@@ -654,6 +653,21 @@ mod tests {
     }
 
     #[test]
+    fn after_a_refusal_only_one_batch_is_in_flight_until_it_is_applied() {
+        let mut proposals = with_calls(1..2);
+        let mut out = Outbox::default();
+        proposals.next_to_forward(5, Duration::ZERO).unwrap();
+        proposals.on_not_proposed(Origin(7), 1, None, &mut out);
+        let again = proposals.next_to_forward(5, Duration::ZERO).unwrap();
+        proposals.push(proposal(2));
+        assert_eq!(proposals.next_to_forward(5, Duration::ZERO), None);
+        proposals.take_callers(&Part::check(&again).unwrap(), &mut out).unwrap();
+        proposals.next_to_forward(5, Duration::ZERO).unwrap();
+        proposals.push(proposal(3));
+        proposals.next_to_forward(5, Duration::ZERO).unwrap();
+    }
+
+    #[test]
     fn a_refused_command_fails_if_the_leader_has_accepted_a_later_one() {
         let mut proposals = with_calls(8..9);
         let mut out = Outbox::default();
@@ -664,7 +678,7 @@ mod tests {
         assert!(!proposals.is_waiting());
         proposals.take_callers(&Part::check(&later).unwrap(), &mut out).unwrap();
         assert!(!proposals.is_waiting());
-        proposals.refuse_late(Duration::ZERO, || Error::not_accepted("late"), &mut out);
+        proposals.refuse_late(Duration::ZERO, |_| Error::not_accepted("late"), &mut out);
         assert!(matches!(out.answers(), [(8, Err(Error { kind: ErrorKind::NotAccepted, .. }))]));
     }
 

@@ -84,8 +84,12 @@ impl Running {
     /// the snapshot again with each heartbeat.
     pub(crate) fn on_no_room_for_snapshot(&mut self, bytes: u64, context: &mut Context) {
         self.health.lacks_room_until = context.after_timeouts(1);
-        let reason = format!("the disk has no room for a snapshot of {bytes} bytes");
-        self.warn(context, reason);
+        self.warn(context, format!("the disk has no room for a snapshot of {bytes} bytes"));
+    }
+
+    /// Whether the disk counts as full for this member, because its snapshot did not fit.
+    pub(crate) fn lacks_room(&self, context: &Context) -> bool {
+        context.now() < self.health.lacks_room_until
     }
 
     /// Whether this member is the leader or has recently learnt the leader's current commit index,
@@ -182,13 +186,11 @@ impl Running {
         HealthReport {
             applied: if self.work.is_restoring { Index::ZERO } else { self.applied_index() },
             sync_time: if sync_time < context.tick() { Duration::ZERO } else { sync_time },
-            is_disk_full: context.disk.is_space_short
-                || context.disk.space.too_large.contains(&self.tag.group)
-                || context.now() < self.health.lacks_room_until,
+            is_disk_full: context.disk.is_space_short || self.lacks_room(context),
             has_backlog: self.backlog.is_too_long,
             has_ended: false,
             live_voters: self.voters().filter(is_live).count() as u32,
-            wait: Duration::from_millis(self.own_wait(context).as_millis() as u64),
+            wait: Duration::from_millis(self.work.apply_wait.wait(context).as_millis() as u64),
         }
     }
 

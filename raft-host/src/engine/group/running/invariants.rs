@@ -49,15 +49,14 @@ impl Running {
         let id = self.tag.group;
         let is_lent = self.machine.is_none();
         assert!(!is_lent || context.out.has_jobs(id), "the state machine of group {id} is lost");
-        let is_applying = self.calls.proposals.window.is_applying;
+        let queued: u64 = self.to_apply.iter().map(bytes_of).sum();
+        let counted = self.paging.bytes;
+        assert!(counted >= queued, "group {id} counts {counted} bytes to apply, but has {queued}");
+
+        let is_applying = counted > queued;
         let loans = [is_applying, self.calls.reads.has_batch(), self.work.is_restoring];
         let count = loans.into_iter().filter(|loan| *loan).count();
         assert!(count <= is_lent.into(), "group {id} has lent its state machine twice: {loans:?}");
-
-        let queued: u64 = self.to_apply.iter().map(bytes_of).sum();
-        let counted = self.paging.bytes;
-        let is_sum = if is_applying { counted >= queued } else { counted == queued };
-        assert!(is_sum, "group {id} counts {counted} bytes to apply, but has queued {queued}");
     }
 
     /// A resting group has no work that needs its Raft node.

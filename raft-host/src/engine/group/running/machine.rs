@@ -64,8 +64,7 @@ impl Running {
         let applied = self.applied_index();
         let commands = self.applied.state.commands;
         if self.work.apply_wait.end(applied, commands, context.out.stopwatch) {
-            let wait = self.own_wait(context);
-            self.calls.proposals.window.on_own_wait(wait, context);
+            self.calls.proposals.window.on_own_wait(self.work.apply_wait.wait(context), context);
             self.update_own_lag(context);
         }
         if !self.work.is_restoring {
@@ -77,11 +76,6 @@ impl Running {
             self.start_task(task, context);
         }
         Ok(())
-    }
-
-    /// How long this member's committed entries wait to be applied.
-    pub(super) fn own_wait(&self, context: &Context) -> Duration {
-        self.work.apply_wait.wait(context.out.stopwatch, context.target_wait())
     }
 
     /// Whether committed entries are waiting and the state machine is free to apply them.
@@ -130,7 +124,7 @@ impl Running {
             is_alone: context.backlog_bytes == self.backlog.bytes,
         });
         self.work.has_read_last = false;
-        self.calls.proposals.window.is_applying = true;
+        self.calls.proposals.window.committed = self.paging.last_taken;
         let mut application = Box::new(Application::new(batches, after, &mut self.applied.state));
         let skipped = self.skips.commands();
         let done = skipped.partition_point(|command| *command <= self.applied.state.commands);
@@ -165,7 +159,6 @@ impl Running {
             Output::Recalled => {}
             Output::Read => self.calls.reads.on_batch_done(&mut context.out),
             Output::Applied(application) => {
-                self.calls.proposals.window.is_applying = false;
                 self.on_applied(*application, context)?;
                 let interval = context.settings.options.persist_interval;
                 if let Some(interval) = interval.filter(|_| !self.work.is_volatile) {

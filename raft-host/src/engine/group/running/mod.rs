@@ -156,6 +156,8 @@ struct Timers {
     first_election: Option<u32>,
     /// Proposals pause until this time, because the last proposal was refused.
     propose_after: Duration,
+    /// When calls last waited for another reason than the load.
+    interrupted: Duration,
     register_after: Duration,
     is_registered: bool,
 }

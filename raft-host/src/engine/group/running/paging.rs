@@ -1,6 +1,8 @@
 //! Limits the memory used by committed entries that wait to be applied. They stay in the log until
 //! the host has memory for them: see `engine::queues::pages`.
 
+use std::time::Duration;
+
 use raftcore::{Entry, StorageApply};
 
 use super::Running;
@@ -13,6 +15,8 @@ pub(super) struct Paging {
     pub(super) bytes: u64,
     /// Whether the node was told to stop returning committed entries.
     is_paused: bool,
+    /// When the node last returned committed entries.
+    pub(super) last_taken: Duration,
 }
 
 pub(super) fn bytes_of(page: &StorageApply) -> u64 {
@@ -66,6 +70,7 @@ impl Running {
     pub(super) fn on_page_taken(&mut self, page: &StorageApply, context: &mut Context) {
         let bytes = bytes_of(page);
         self.paging.bytes += bytes;
+        self.paging.last_taken = context.out.stopwatch;
         context.pages.take(bytes);
     }
 

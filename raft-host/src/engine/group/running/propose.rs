@@ -17,9 +17,8 @@ use crate::types::error::Error;
 /// Notifies a host that the commands that it forwarded were not appended. If `reason` is `None`,
 /// that host forwards the commands again.
 fn refuse(part: &Forwarded, tag: GroupTag, reason: Option<&str>, context: &mut Context) {
-    let first = part.first;
     let frame = GroupFrame::NotProposed {
-        first,
+        first: part.first,
         reason: reason.map(str::to_owned),
         origin: Some(part.origin),
     };
@@ -49,9 +48,7 @@ impl Running {
         if context.settings.options.single_thread && !self.timers.is_registered {
             self.register(context);
         }
-        // Forwarded commands do not wait for the end of a pause. They could then be accepted after
-        // earlier ones were refused.
-        if context.now() < self.timers.propose_after && !self.calls.proposals.has_forwarded() {
+        if context.now() < self.timers.propose_after {
             return Ok(());
         }
         if self.is_leader() {
@@ -63,11 +60,11 @@ impl Running {
             // `MAX_UNSENT_BEFORE_COMMANDS`. But other groups' entries could keep the buffer above
             // that limit and starve this group. So a group with no command in flight uses the
             // higher `MAX_UNSENT_BEFORE_ENTRIES`, which lets one batch of commands through.
-            let limit = |in_flight| match in_flight {
-                0 => MAX_UNSENT_BEFORE_ENTRIES,
-                _ => MAX_UNSENT_BEFORE_COMMANDS,
+            let limit = |in_flight_since| match in_flight_since {
+                None => MAX_UNSENT_BEFORE_ENTRIES,
+                Some(_) => MAX_UNSENT_BEFORE_COMMANDS,
             };
-            while context.peers.has_room(leader, limit(self.calls.proposals.in_flight()))
+            while context.peers.has_room(leader, limit(self.calls.proposals.in_flight_since()))
                 && let Some(part) =
                     self.calls.proposals.next_to_forward(term, context.out.stopwatch)
             {
@@ -101,18 +98,23 @@ impl Running {
         let time = self.next_time(context);
         let refusal = self.refusal(context);
         // While nothing can be committed, more commands would only pile up in the log.
-        let may_append = refusal.is_none()
-            && !context.disk.is_space_short
-            && !self.health.from_leader.is_commit_stuck;
+        let is_blocked = refusal.is_some() || self.health.from_leader.is_commit_stuck;
         let proposals = &mut self.calls.proposals;
         while let Some(batch) = proposals.next_batch(time) {
-            let has_room = may_append && context.disk.space.admit(batch.entry.len() as u64, false);
+            let has_room = !is_blocked
+                && !context.disk.is_space_short
+                && context.disk.space.admit(batch.entry.len() as u64, false);
             if has_room && self.node.propose(batch.entry.clone()).is_ok() {
                 proposals.on_appended(batch, term, context.out.stopwatch);
                 continue;
             }
-            for forwarded in proposals.on_not_appended(batch) {
-                refuse(&forwarded, self.tag, refusal.as_deref(), context);
+            proposals.on_not_appended(batch);
+            // Any other obstacle, such as a transfer of leadership, soon passes or ends the term.
+            // Forwarded commands wait for that here, where later ones cannot overtake them.
+            if is_blocked {
+                for forwarded in proposals.refuse_forwarded() {
+                    refuse(&forwarded, self.tag, refusal.as_deref(), context);
+                }
             }
             match refusal {
                 Some(reason) => {

@@ -1,0 +1,142 @@
+//! Flow control must not hurt a healthy group: neither distance, nor a slow command in the past,
+//! nor a leader that accepts nothing for a while.
+
+use std::time::Duration;
+
+use raftcore_host::ErrorKind;
+use raftcore_host::engine::Ask;
+
+use crate::engines::{CALL_TIMEOUT, Engines, TICK};
+use crate::health::fill_disks;
+use crate::overload::outcomes;
+use crate::pair::ELECTION_TIMEOUT;
+
+/// The time that bytes take between the hosts of `distant_group`.
+const DELAY: Duration = TICK.saturating_mul(2);
+
+/// Returns a group that applies 50 commands a second, and whose bytes move only in `pass_delay`.
+fn distant_group() -> Engines {
+    let mut engines = Engines::founded(3);
+    (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_millis(20)));
+    engines.write(2, "forget:");
+    engines.hold_all();
+    engines
+}
+
+fn pass_delay(engines: &mut Engines) {
+    engines.pass_one_round();
+    engines.run(DELAY - TICK);
+}
+
+#[test]
+fn a_distant_follower_answers_a_load_that_its_state_machine_can_apply() {
+    let (mut engines, mut calls) = (distant_group(), Vec::new());
+    for _ in 0..200 {
+        calls.extend(engines.propose_many(2, "forget:", 8));
+        pass_delay(&mut engines);
+    }
+    (0..10).for_each(|_| pass_delay(&mut engines));
+    assert_eq!(outcomes(&engines, &calls), [1600, 0, 0]);
+}
+
+#[test]
+fn a_burst_on_a_distant_follower_keeps_the_state_machine_busy() {
+    let mut engines = distant_group();
+    // Ten seconds of work, and three for the first round trips and the last.
+    let calls = engines.propose_many(2, "forget:", 500);
+    (0..65).for_each(|_| pass_delay(&mut engines));
+    assert_eq!(outcomes(&engines, &calls), [500, 0, 0]);
+}
+
+#[test]
+fn the_fastest_member_is_not_throttled_once_a_slow_command_has_passed() {
+    let mut engines = Engines::founded(3);
+    for time in [ELECTION_TIMEOUT / 2, Duration::from_millis(8)] {
+        (2..=3).for_each(|host| engines.set_apply_time(host, time));
+        engines.write(1, "forget:");
+        engines.run(ELECTION_TIMEOUT);
+    }
+    for _ in 0..3 {
+        engines.write(1, "forget:");
+        engines.run(3 * TICK);
+        let began = engines.now;
+        (0..10).for_each(|_| engines.write(1, "forget:"));
+        assert_eq!(engines.now, began);
+        engines.run(3 * TICK);
+    }
+}
+
+#[test]
+fn a_burst_on_the_fastest_member_succeeds_if_the_majority_has_a_high_fixed_cost() {
+    for millis in [150, 300, 450] {
+        let mut engines = Engines::founded(3);
+        (2..=3).for_each(|host| engines.set_batch_time(host, Duration::from_millis(millis)));
+        for _ in 0..20 {
+            engines.write(1, "forget:");
+            engines.run(Duration::from_millis(millis));
+        }
+        let calls = engines.propose_many(1, "forget:", 2000);
+        engines.run(CALL_TIMEOUT);
+        assert_eq!(outcomes(&engines, &calls), [2000, 0, 0], "{millis} ms");
+    }
+}
+
+/// Makes two calls on host 2: one while the leader accepts nothing, and one just after that, before
+/// host 2 has heard from the leader again. Both must succeed, and in order.
+fn call_around_the_end_of(obstacle: impl Fn(&mut Engines)) {
+    // The obstacle lasts about an election timeout. One of these spans covers its end.
+    for ticks in 4..12 {
+        let mut engines = Engines::founded(3);
+        obstacle(&mut engines);
+        engines.run(TICK * ticks);
+        engines.hold(1, 2, true);
+        let first = engines.propose(2, "a");
+        engines.run(4 * TICK);
+        let second = engines.propose(2, "b");
+        engines.hold(1, 2, false);
+        for call in [first, second] {
+            engines.wait(call).unwrap();
+        }
+        assert!(engines.commands(2).ends_with("a b"), "after {ticks} ticks");
+    }
+}
+
+#[test]
+fn forwarded_commands_succeed_in_order_when_a_transfer_is_given_up() {
+    call_around_the_end_of(|engines| {
+        engines.write(1, "x");
+        engines.hold(1, 3, true);
+        engines.ask(1, Ask::Transfer(3));
+    });
+}
+
+#[test]
+fn forwarded_commands_succeed_in_order_when_the_leaders_disk_has_space_again() {
+    call_around_the_end_of(|engines| {
+        fill_disks(engines, &[1]);
+        engines.fill_disk(1, false);
+    });
+}
+
+#[test]
+fn an_error_names_an_overload_only_if_there_is_one() {
+    let reason_of_last = |is_interrupted: bool| {
+        let mut engines = Engines::founded(3);
+        (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_millis(20)));
+        engines.write(1, "forget:");
+        if is_interrupted {
+            (2..=3).for_each(|host| engines.part([1, host]));
+        }
+        // The group could apply 200 commands in a fifth of their timeout.
+        let calls = engines.propose_many(1, "forget:", if is_interrupted { 200 } else { 2000 });
+        engines.run(CALL_TIMEOUT * 3 / 5);
+        engines.parted.clear();
+        let error = engines.wait(*calls.last().unwrap()).unwrap_err();
+        assert_eq!(error.kind, ErrorKind::NotAccepted);
+        error.reason
+    };
+    let reason = reason_of_last(false);
+    assert!(reason.contains("commands arrive faster"), "{reason}");
+    let reason = reason_of_last(true);
+    assert!(reason.contains("for a leader or for earlier commands"), "{reason}");
+}
