@@ -58,6 +58,19 @@ pub(crate) enum Call {
     Other,
 }
 
+impl Call {
+    /// The command of a write that is made for the first time. A repeated command is a new call,
+    /// but has its old number.
+    const fn first_attempt(&self) -> Option<u64> {
+        match *self {
+            Self::Write { command }
+            | Self::Once { command, attempts: 1 }
+            | Self::InSession(InSession { command, attempts: 1, .. }) => Some(command),
+            _ => None,
+        }
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Access {
     Write,
@@ -75,7 +88,7 @@ pub(crate) struct Clients {
     calls: BTreeMap<u64, (usize, usize, Call, u64)>,
     last_call: u64,
     next_command: u64,
-    /// By host and group: the latest plain write that has succeeded.
+    /// By host and group: the latest first attempt of a write that has succeeded.
     last_written: BTreeMap<(usize, usize), u64>,
     /// The open sessions, each with its group, its id and its next command number.
     sessions: Vec<(usize, u64, u64)>,
@@ -328,14 +341,13 @@ impl Simulator {
     pub(crate) fn take_answer(&mut self, host: usize, call: u64, answer: Answer) {
         let Some((_, group, call, began)) = self.clients.calls.remove(&call) else { return };
         let number = |bytes: &[u8]| u64::from_le_bytes(bytes.try_into().expect("eight bytes"));
-        let is_refused_by_overload = answer.is_err() && self.is_in_overload();
         let is_session = matches!(call, Call::InSession(_));
         match call {
             Call::Write { .. } => self.check_service(host, group, (Access::Write, began), &answer),
             Call::Read { .. } => self.check_service(host, group, (Access::Read, began), &answer),
             _ => {}
         }
-        if let (&Call::Write { command }, Ok(_)) = (&call, &answer) {
+        if let Some(command) = call.first_attempt().filter(|_| answer.is_ok()) {
             // Commands are numbered in the order of their calls, and answered as they are applied.
             let earlier = self.clients.last_written.insert((host, group), command);
             check!(earlier < Some(command), "order", "{command} is applied after {earlier:?}");
@@ -403,8 +415,8 @@ impl Simulator {
             _ => {}
         }
         // Some clients make their next call immediately, in the same iteration of the host's event
-        // loop. Those that an overload has refused do not, or it would last beyond its end.
-        if !is_session && !is_refused_by_overload && self.random.percent(30) {
+        // loop.
+        if !is_session && self.random.percent(30) {
             self.call_at_random(host);
         }
     }

@@ -41,7 +41,6 @@ struct Counts {
 pub(crate) struct FailedCall {
     pub(crate) kind: ErrorKind,
     pub(crate) began: u64,
-    pub(crate) follows_overload: bool,
     /// Whether it is a write that began before the last commands of an overload had expired.
     pub(crate) is_behind_overload: bool,
     /// Whether a job on its host has taken more than an election timeout since the fault began.
@@ -153,12 +152,6 @@ impl Simulator {
         }
     }
 
-    /// Whether an overload runs, or its commands may still be queued.
-    pub(crate) fn is_in_overload(&self) -> bool {
-        let episode = self.episode.as_ref();
-        episode.is_some_and(|it| it.feature == Feature::Overload && self.world.now < it.from)
-    }
-
     /// Starts an episode (a long-lasting fault). The group gets `time` to adapt, and then its
     /// behaviour is checked for the duration `span`.
     fn watch_after(&mut self, feature: Feature, time: u64, span: u64) -> &mut Episode {
@@ -198,7 +191,6 @@ impl Simulator {
         let call = FailedCall {
             kind: error.kind,
             began,
-            follows_overload: feature == Feature::Overload,
             is_behind_overload: feature == Feature::Overload
                 && access == Access::Write
                 && began < from,
@@ -208,6 +200,7 @@ impl Simulator {
         let progress = &self.progress[group];
         let is_excused = allowed::spans_election(&call, progress)
             || allowed::is_set_back(&call, progress.last_unready[host])
+            || allowed::is_sent_while_behind(&call, progress.last_unready[host])
             || allowed::lacks_majority_with_space(self, error)
             || allowed::is_refused_in_queue(&call);
         check!(

@@ -120,13 +120,42 @@ pub(crate) mod allowed {
         progress.leader_changed >= call.began
     }
 
-    /// A call may fail on a member that was not ready during the call, if a slow job has set the
-    /// member back, or if it has fallen behind the majority in an overload.
+    /// A call may fail on a member that a slow job has set back, if the member was not ready during
+    /// the call.
     ///
     /// > host-guarantees.md: slow or hung state machine | Not ready after 1; its own calls may time
     /// > out.
     pub(crate) const fn is_set_back(call: &FailedCall, last_unready: u64) -> bool {
-        (call.follows_slow_job || call.follows_overload) && last_unready >= call.began
+        call.follows_slow_job && last_unready >= call.began
+    }
+
+    /// A write that waited behind an overload may time out on a member that was not ready.
+    ///
+    /// > host-guarantees.md: A member that falls behind in an overload stays behind while the load
+    /// > lasts, even if it is as fast as the others. It is not ready, and its queued commands can
+    /// > also end with `OutcomeUnknown`.
+    pub(crate) fn is_sent_while_behind(call: &FailedCall, last_unready: u64) -> bool {
+        call.is_behind_overload
+            && call.kind == ErrorKind::OutcomeUnknown
+            && last_unready >= call.began
+    }
+
+    /// During a burst, the majority may be unready and the leader may change. `slowness` is the
+    /// time that the fastest caller's machine takes, in percent of the majority's. `one_of_each` is
+    /// the longest time for one command of each caller.
+    ///
+    /// > host-guarantees.md: A burst can leave the majority unready until it is applied. No call
+    /// > fails, but leadership may move to a faster member. That happens if the burst's member is
+    /// > over a quarter faster than the majority, if a round trip takes over a quarter of an
+    /// > election timeout, or if one command of each bursting host and group together take over an
+    /// > eighth.
+    pub(crate) const fn burst_overruns(
+        slowness: u64,
+        one_of_each: u64,
+        two_round_trips: u64,
+        timeout: u64,
+    ) -> bool {
+        slowness < 80 || one_of_each > timeout / 8 || two_round_trips > timeout / 2
     }
 
     /// While one disk is full, a corrupted connection to another voter leaves no majority with
@@ -416,11 +445,11 @@ pub(crate) mod known_faults {
         !std::env::var("HOST_SIM_STRICT").is_ok_and(|all| all.split(',').any(|it| it == name))
     }
 
-    /// A host may fail to start, and a group may stop, because the disk is full. The guide says
-    /// only that such a host warns and is not ready.
+    /// A host may fail to start because its disk is full. The guide says only that such a host
+    /// warns and is not ready.
     ///
     /// `HOST_SIM_STRICT=full-stop HOST_SIM_SEED=57`
-    pub(crate) fn is_stopped_by_full_disk(reason: &str) -> bool {
+    pub(crate) fn cannot_start_on_full_disk(reason: &str) -> bool {
         reason.contains("the disk is full") && is_forgiven("full-stop")
     }
 }

@@ -3,8 +3,8 @@
 //! Commands have random costs, and come steadily and in bursts. The machines are unequal and far
 //! apart, and the groups of a host may share one processor. The load is within three quarters of
 //! the majority's capacity, a burst needs at most half a call's timeout, and no command or `save`
-//! takes more than a third of an election timeout. Then no call may fail, no leader may change, and
-//! a majority must stay ready.
+//! takes more than a third of an election timeout. Then no call may fail or be slow (see
+//! `latency`), no leader may change, and a majority must stay ready.
 //!
 //! In some runs `save` takes several election timeouts on all members. Then only the number of
 //! hand-overs is checked.
@@ -21,7 +21,9 @@ use raftcore_host::testing::parts::{
 };
 use raftcore_host::{Answer, ApplyError, At, Event as HostEvent, Metrics, Options, StateMachine};
 
+use crate::exemptions::allowed;
 use crate::failure::{self, check};
+use crate::latency::IdealQueue;
 use crate::simulator::{seconds, trace};
 
 /// The host's default timeouts.
@@ -29,9 +31,9 @@ const ELECTION_TIMEOUT: u64 = SECONDS;
 const CALL_TIMEOUT: u64 = 10 * SECONDS;
 /// The slowest machine that leads and makes calls, in percent of the majority's time.
 const MAX_FIT_SLOWNESS: u64 = 110;
-/// The fastest machine. A faster one can outrun the majority before its reports arrive.
-const MIN_SLOWNESS: u64 = 70;
-const LONGEST_CALL: u64 = ELECTION_TIMEOUT / 3 * 100 / MAX_FIT_SLOWNESS;
+const LONGEST_CALL: u64 = ELECTION_TIMEOUT / 3;
+/// The most time that a call spends on syncs, and on handing jobs to other threads.
+const SYNCS: u64 = 5 * MILLIS;
 const RUN_TIME: u64 = 60 * SECONDS;
 const MAX_HAND_OVERS: u64 = 3;
 /// The time between two bursts, and the least time between two saves of a member.
@@ -59,11 +61,11 @@ impl Workload {
         let hosts = random.pick(&[1, 3, 3, 3, 5]);
         let groups = random.pick(&[1, 1, 4, 16]);
         let mut slowness: Vec<u64> =
-            (0..hosts).map(|_| random.pick(&[70, 90, 100, 100, 105, 140])).collect();
+            (0..hosts).map(|_| random.pick(&[50, 70, 90, 100, 100, 105, 140, 200])).collect();
         let mut sorted = slowness.clone();
         sorted.sort_unstable();
-        slowness.iter_mut().for_each(|it| *it = MIN_SLOWNESS.max(*it * 100 / sorted[hosts / 2]));
-        let farthest = random.pick(&[1, 1, 10, 40]) * MILLIS;
+        slowness.iter_mut().for_each(|it| *it = *it * 100 / sorted[hosts / 2]);
+        let farthest = random.pick(&[1, 1, 10, 40, 100]) * MILLIS;
         let has_bursts = random.percent(70);
         let has_long_saves = hosts > 1 && random.percent(20);
         Self {
@@ -71,7 +73,7 @@ impl Workload {
             slowness,
             distances: (0..hosts).map(|_| random.between(50, farthest)).collect(),
             shares_processor: !has_long_saves && random.percent(80),
-            mean_cost: random.pick(&[500, 2000, 10_000, 30_000]),
+            mean_cost: random.pick(&[500, 2000, 10_000, 30_000, 80_000, LONGEST_CALL * 5 / 9]),
             batch_cost: random.pick(&[0, 0, 20 * MILLIS]) / groups,
             save_cost: match has_long_saves {
                 true => random.between(ELECTION_TIMEOUT, 10 * ELECTION_TIMEOUT),
@@ -85,6 +87,19 @@ impl Workload {
 
     const fn has_long_saves(&self) -> bool {
         self.save_cost >= ELECTION_TIMEOUT
+    }
+
+    /// The time of a follower's two round trips, between the farthest hosts.
+    fn round_trips(&self) -> u64 {
+        let mut distances = self.distances.clone();
+        distances.sort_unstable();
+        let farthest: u64 = distances.iter().rev().take(2).sum();
+        if distances.len() > 1 { 4 * farthest } else { 0 }
+    }
+
+    /// The time that a call needs besides the commands.
+    fn overhead(&self) -> u64 {
+        self.round_trips() + SYNCS + self.batch_cost * self.groups
     }
 
     /// The hosts that lead and make calls. A much slower host cannot carry the load, so it is
@@ -148,6 +163,7 @@ pub(crate) struct Harm {
     random: Random,
     workload: Workload,
     hosts: Vec<Host>,
+    ideal: IdealQueue,
     /// The pending calls by number, each with a description and its start.
     calls: BTreeMap<u64, (&'static str, u64)>,
     last_number: u64,
@@ -156,6 +172,8 @@ pub(crate) struct Harm {
     /// By group: the term at the start of the load. Empty until then.
     first_terms: BTreeMap<u64, u64>,
     load_ends: u64,
+    /// Until this time, a burst may leave the majority unready, and change the leader.
+    overrun_ends: u64,
     trace_level: u64,
     pub(crate) events: u64,
 }
@@ -168,12 +186,14 @@ impl Harm {
             world: World::new(random.next(), workload.slowness.len()),
             random,
             hosts: workload.slowness.iter().map(|_| Host::default()).collect(),
+            ideal: IdealQueue::new(workload.overhead()),
             workload,
             calls: BTreeMap::new(),
             last_number: 0,
             credit: 0,
             first_terms: BTreeMap::new(),
             load_ends: 0,
+            overrun_ends: 0,
             trace_level,
             events: 0,
         }
@@ -254,6 +274,7 @@ impl Harm {
     }
 
     fn write(&mut self, host: usize, group: u64, cost: u64) {
+        self.ideal.add(cost * MAX_FIT_SLOWNESS / 100, self.world.now);
         let command = cost.to_le_bytes().to_vec();
         self.ask(host, group, "a write", Ask::Propose(CommandKind::Plain, command));
     }
@@ -290,6 +311,17 @@ impl Harm {
         let mut work = self.random.between(most / 4, most);
         let callers: Vec<_> = (0..self.random.pick(&[1, 1, 2, 4])).map(|_| self.caller()).collect();
         trace!(self, "a burst of {} from {callers:?}", seconds(work));
+        let Workload { slowness, mean_cost, load, .. } = &self.workload;
+        let fastest = callers.iter().map(|(host, _)| slowness[*host]).min().unwrap_or(100);
+        let one_of_each = mean_cost * 9 / 5 * callers.len() as u64;
+        if allowed::burst_overruns(
+            fastest,
+            one_of_each,
+            self.workload.round_trips(),
+            ELECTION_TIMEOUT,
+        ) {
+            self.overrun_ends = self.world.now + work * 100 / (100 - load) + 2 * ELECTION_TIMEOUT;
+        }
         while work > 0 {
             let (host, group) = self.random.pick(&callers);
             let cost = self.cost().min(work);
@@ -298,20 +330,28 @@ impl Harm {
         }
     }
 
-    fn check_group(&self, group: u64, first_term: u64) {
+    fn check_group(&mut self, group: u64, first_term: u64) {
         let statuses = self.hosts.iter().map(|host| host.statuses[&group]);
         let changes = statuses.clone().map(|(_, term)| term - first_term).max().unwrap_or(0);
         if self.workload.has_long_saves() {
             check!(changes <= MAX_HAND_OVERS, "harm-circling", "group {group}: {changes} leaders");
             return;
         }
-        check!(changes == 0, "harm-leader", "group {group} has changed its leader");
         let ready = statuses.filter(|(is_ready, _)| *is_ready).count();
-        check!(
-            ready > self.hosts.len() / 2,
-            "harm-ready",
-            "group {group} has {ready} ready members"
-        );
+        let now = self.world.now;
+        if changes > 0 {
+            check!(now < self.overrun_ends, "harm-leader", "group {group} has changed its leader");
+            self.first_terms.insert(group, first_term + changes);
+        }
+        if ready <= self.hosts.len() / 2 {
+            check!(
+                now < self.overrun_ends,
+                "harm-ready",
+                "group {group} has {ready} ready members"
+            );
+            // The majority has not yet applied the burst.
+            self.overrun_ends = self.overrun_ends.max(now + ELECTION_TIMEOUT);
+        }
     }
 }
 
@@ -366,7 +406,9 @@ impl Harness for Harm {
                 self.random.between(PERIOD / 2, PERIOD)
             }
             Event::Save { host, group } => {
-                let call = self.begin("a snapshot");
+                self.ideal.add(self.workload.save_cost, self.world.now);
+                let is_fit = self.workload.fit_hosts().contains(&host);
+                let call = if is_fit { self.begin("a snapshot") } else { 0 };
                 let save = Operation::new(group, call, Duration::MAX, OperationKind::Snapshot);
                 self.world.operate(host, save);
                 self.random.between(PERIOD, 2 * PERIOD)
@@ -379,13 +421,17 @@ impl Harness for Harm {
 
     fn on_answer(&mut self, host: usize, call: u64, answer: Answer) {
         let Some((name, began)) = self.calls.remove(&call) else { return };
-        check!(
-            answer.is_ok() || self.workload.has_long_saves(),
-            "harm-calls",
-            "{name} of {} has failed on host {}: {answer:?}",
-            seconds(began),
-            host + 1
-        );
+        if self.workload.has_long_saves() {
+            return;
+        }
+        let call = || format!("{name} of {} on host {}", seconds(began), host + 1);
+        check!(answer.is_ok(), "harm-calls", "{} has failed: {answer:?}", call());
+        // Calls before the load only warm up, also on hosts that are too slow for it.
+        if began + RUN_TIME >= self.load_ends && self.load_ends > 0 && name != "a snapshot" {
+            let limit = self.ideal.limit(began, self.world.now);
+            let is_prompt = self.world.now <= began + limit;
+            check!(is_prompt, "harm-latency", "{} took more than {}", call(), seconds(limit));
+        }
     }
 
     fn on_event(&mut self, host: usize, event: HostEvent) {
@@ -397,7 +443,10 @@ impl Harness for Harm {
     fn on_publish(&mut self, host: usize, metrics: &Metrics) {
         let statuses = metrics.groups.iter().map(|it| (it.group, (it.is_ready, it.term)));
         self.hosts[host].statuses = statuses.collect();
-        self.first_terms.iter().for_each(|(group, term)| self.check_group(*group, *term));
+        self.first_terms
+            .clone()
+            .into_iter()
+            .for_each(|(group, term)| self.check_group(group, term));
     }
 
     fn after_turn(&mut self, host: usize) {

@@ -204,7 +204,7 @@ impl Simulator {
             trace!(self, "{state} does not start: {error}");
             let state = &self.hosts[host];
             let is_disk = allowed::has_failing_disk(state)
-                || known_faults::is_stopped_by_full_disk(&error.reason);
+                || known_faults::cannot_start_on_full_disk(&error.reason);
             let is_copy = allowed::may_be_refused(self, host);
             check!(is_disk || is_copy, "stopped", "{state} does not start: {error}");
             self.crash(host, Some(PowerLoss::WholeSectors));

@@ -18,7 +18,8 @@
 //! | `history`, `roster`, `progress`, `rest` | checks of results, members, progress, idle groups |
 //! | `health`, `space` | checks of readiness and promotion, and of memory and disk use |
 //! | `crowd` | a separate run with many groups, whose snapshots wait in queues |
-//! | `harm` | a separate run in which nobody is unwell, and nothing may go wrong |
+//! | `harm`, `latency` | a separate run in which nobody is unwell, and nothing may go wrong |
+//! | `drain` | a separate run with a state that grows and shrinks on limited disks |
 //! | `exemptions` | every case in which a check is skipped, widened or forgiven, and why |
 //!
 //! | variable | meaning |
@@ -29,7 +30,7 @@
 //! | `HOST_SIM_OPERATOR=all` | The default: each seed enables some of the features in `plan`. |
 //! | `HOST_SIM_OPERATOR=all,-clock` | Like `all`, but never enables the feature `clock`. |
 //! | `HOST_SIM_OPERATOR=wipe,remove` | Each seed enables exactly these; `none` enables none. |
-//! | `HOST_SIM_OPERATOR=harm` | Runs only the module `harm`. |
+//! | `HOST_SIM_OPERATOR=harm` | Runs only the module `harm`; the same goes for `drain`. |
 //! | `HOST_SIM_KEEP_GOING=1` | Continues after a failed seed, and prints a summary by kind. |
 //! | `HOST_SIM_IGNORE=progress,time` | Skips the checks of these kinds, where a run can continue. |
 //! | `HOST_SIM_STRICT=full-stop` | Does not forgive these known faults: see `exemptions`. |
@@ -38,6 +39,7 @@
 mod clients;
 mod conditions;
 mod crowd;
+mod drain;
 mod episodes;
 mod exemptions;
 mod failure;
@@ -46,6 +48,7 @@ mod harm;
 mod health;
 mod history;
 mod host;
+mod latency;
 mod machine;
 mod operator;
 mod plan;
@@ -59,6 +62,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use crowd::Crowd;
+use drain::Drain;
 use failure::Failure;
 use harm::Harm;
 use plan::{Feature, Plan};
@@ -90,6 +94,15 @@ fn run(seed: u64, selection: &str) -> (u64, Result<u64, Failure>) {
         });
         other_events = harm.events;
         if result.is_err() || selection == "harm" {
+            return (other_events, result.map(|()| 0));
+        }
+    }
+    if plan.has(Feature::Drain) {
+        plan.features.retain(|feature| *feature != Feature::Drain);
+        let mut drain = Drain::new(seed, trace_level);
+        let result = failure::catch(|| drain.run());
+        other_events += drain.events;
+        if result.is_err() || selection == "drain" {
             return (other_events, result.map(|()| 0));
         }
     }

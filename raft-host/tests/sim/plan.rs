@@ -140,6 +140,8 @@ features! {
     ManyGroups = ("many-groups", 8),
     /// A separate run in which nobody is unwell comes first: see the module `harm`.
     Harm = ("harm", 50),
+    /// A separate run with a state that grows and shrinks comes first: see the module `drain`.
+    Drain = ("drain", 25),
 }
 
 /// The features from this position on are drawn from a generator of their own. Add a new feature at

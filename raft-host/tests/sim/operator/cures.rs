@@ -4,7 +4,7 @@
 use raftcore_host::testing::parts::Harness;
 use raftcore_log::PowerLoss;
 
-use crate::exemptions::{allowed, known_faults};
+use crate::exemptions::allowed;
 use crate::failure::check;
 use crate::roster::{list, place};
 use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, trace};
@@ -131,8 +131,8 @@ impl Simulator {
     fn check_stop(&mut self, host: usize, group: usize) {
         let Some(reason) = self.stop_reason(host, group) else { return };
         let state = &self.hosts[host];
-        if allowed::has_failing_disk(state) || known_faults::is_stopped_by_full_disk(reason) {
-            self.crash(host, state.may_stop.then_some(PowerLoss::WholeSectors));
+        if allowed::has_failing_disk(state) {
+            self.crash(host, Some(PowerLoss::WholeSectors));
             return;
         }
         if allowed::is_stopped_by_program(self, host, reason) {

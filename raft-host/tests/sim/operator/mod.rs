@@ -282,6 +282,7 @@ impl Simulator {
             | Feature::LargeVolume
             | Feature::ManyGroups
             | Feature::Harm
+            | Feature::Drain
             | Feature::SlowLinks
             | Feature::BigSnapshots
             | Feature::ClusterNames
