@@ -128,7 +128,7 @@ typedef struct raftcore_command {
     uint64_t term;
 } raftcore_command;
 
-/// A batch of one or more commands that were committed together.
+/// A batch of one or more consecutive commands. Each member forms its own batches.
 typedef struct raftcore_commands {
     /// The first element.
     const raftcore_command *items;
@@ -556,7 +556,8 @@ typedef struct raftcore_metric_values {
     uint64_t log_segments;
     /// The memory that recent entries occupy, in bytes.
     uint64_t log_bytes_in_memory;
-    /// 1 if only the reserved space (reserve_bytes) is left on the disk, so writes are refused.
+    /// 1 if the disk counts as full for any member of this host: only the reserved space
+    /// (reserve_bytes) is left, or a snapshot did not fit.
     uint32_t is_space_short;
     /// Reserved; always zero.
     uint32_t reserved;
