@@ -20,8 +20,9 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} has stopped: raftcore status says why"
 
+      # A full disk can have space for a moment, between two attempts at a snapshot.
       - alert: RaftcoreDiskFull
-        expr: raftcore_host_is_space_short == 1
+        expr: max_over_time(raftcore_host_is_space_short[90s]) == 1
         labels: {severity: critical}
         annotations:
           summary: "The disk is full: free some space"

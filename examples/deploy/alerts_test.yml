@@ -33,7 +33,7 @@ tests:
     interval: 1m
     input_series:
       - series: 'raftcore_host_is_space_short'
-        values: 0 1 0
+        values: 0 1 0 0
     alert_rule_test:
       - {eval_time: 0m, alertname: RaftcoreDiskFull}
       - eval_time: 1m
@@ -42,7 +42,13 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: "The disk is full: free some space"
-      - {eval_time: 2m, alertname: RaftcoreDiskFull}
+      - eval_time: 2m
+        alertname: RaftcoreDiskFull
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: "The disk is full: free some space"
+      - {eval_time: 3m, alertname: RaftcoreDiskFull}
 
   - name: a certificate has 21, 20, 2 and -1 days left, and is renewed
     interval: 1m

@@ -104,10 +104,10 @@ public:
     virtual ~state_machine() = default;
     /// Applies a command.
     virtual applied apply(std::string_view command, position at) = 0;
-    /// Applies commands that were committed together. Appends one result per command, in order, to
-    /// `results`, which starts empty. It may stop after a command that failed. Override it if a
-    /// batch is cheaper, for example as one transaction. The host calls only this function, never
-    /// `apply` directly.
+    /// Applies consecutive commands; each member forms its own batches. Appends one result per
+    /// command, in order, to `results`, which starts empty. It may stop after a command that
+    /// failed. Override it if a batch is cheaper, for example as one transaction. The host calls
+    /// only this function, never `apply` directly.
     ///
     /// `apply_many` must append each result before it starts the next command. If it throws, the
     /// results appended so far go to their callers. The first command without a result is then

@@ -61,10 +61,11 @@ type Querier interface {
 // Batcher is a [StateMachine] that applies a batch more cheaply than single commands, for example
 // in one transaction. The host calls ApplyMany instead of Apply.
 type Batcher interface {
-	// ApplyMany applies commands that were committed together, in order, and sets results[i] to
-	// what Apply would return for commands[i]. It may keep the commands' Data, but not the two
-	// slices. The results are read after it returns, so later commands must not overwrite their
-	// bytes. If it returns an error, all results are discarded and this member stops.
+	// ApplyMany applies consecutive commands in order, and sets results[i] to what Apply would
+	// return for commands[i]. Each member forms its own batches. It may keep the commands' Data,
+	// but not the two slices. The results are read after it returns, so later commands must not
+	// overwrite their bytes. If it returns an error, all results are discarded and this member
+	// stops.
 	//
 	// If one command fails, put the error into that command's result, so that [Group.SkipCommand]
 	// can skip the command. If ApplyMany returns the error instead, the host cannot tell which of

@@ -188,14 +188,15 @@ pub(super) fn state(group: &Value, host: &Value) -> String {
         "ready".to_owned()
     } else if host["is_stalled"] == true {
         "stalled".to_owned()
-    } else if host["is_space_short"] == true {
-        "disk full".to_owned()
     } else if !waits_for.is_empty() {
         format!("waits for {}", named("host", waits_for))
     } else if group["member"] == 0 {
         "no member".to_owned()
     } else if group["leader"].is_null() {
         "no leader".to_owned()
+    } else if host["is_space_short"] == true {
+        // The disk may be full for another group only, so the certain causes come first.
+        "disk full".to_owned()
     } else {
         "behind".to_owned()
     }
@@ -283,6 +284,14 @@ mod tests {
         let group = json!({ "member": 1, "leader": null, "is_ready": false });
         assert_eq!(state(&group, &json!({ "is_stalled": true })), "stalled");
         assert_eq!(state(&group, &json!({})), "no leader");
+    }
+
+    #[test]
+    fn a_disk_that_may_be_full_for_another_group_does_not_hide_a_missing_leader() {
+        let state_with = |leader: Option<u64>| {
+            state(&json!({ "member": 1, "leader": leader }), &json!({ "is_space_short": true }))
+        };
+        assert_eq!([state_with(None), state_with(Some(2))], ["no leader", "disk full"]);
     }
 
     #[test]

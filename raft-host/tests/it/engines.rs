@@ -255,7 +255,17 @@ impl Engines {
 
     /// Makes many proposals before the host's engine runs again.
     pub(crate) fn propose_many(&mut self, host: u64, command: &str, count: u64) -> Vec<Call> {
-        let (first, deadline) = (self.calls + 1, self.now + CALL_TIMEOUT);
+        self.propose_within(CALL_TIMEOUT, host, command, count)
+    }
+
+    pub(crate) fn propose_within(
+        &mut self,
+        timeout: Duration,
+        host: u64,
+        command: &str,
+        count: u64,
+    ) -> Vec<Call> {
+        let (first, deadline) = (self.calls + 1, self.now + timeout);
         for call in first..first + count {
             let what = Ask::Propose(CommandKind::Plain, command.into());
             self.side(host).outside.requests.push(Request { group: 1, call, deadline, what });

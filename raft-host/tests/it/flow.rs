@@ -118,25 +118,60 @@ fn forwarded_commands_succeed_in_order_when_the_leaders_disk_has_space_again() {
     });
 }
 
+/// Returns the reason why the last command of a burst on host 1 is refused. `meanwhile` runs after
+/// the calls are made.
+fn refusal_of_burst(millis: u64, count: u64, meanwhile: impl Fn(&mut Engines)) -> String {
+    let mut engines = Engines::founded(3);
+    (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_millis(millis)));
+    let calls = engines.propose_many(1, "forget:", count);
+    meanwhile(&mut engines);
+    let error = engines.wait(*calls.last().unwrap()).unwrap_err();
+    assert_eq!(error.kind, ErrorKind::NotAccepted);
+    error.reason
+}
+
 #[test]
-fn an_error_names_an_overload_only_if_there_is_one() {
-    let reason_of_last = |is_interrupted: bool| {
-        let mut engines = Engines::founded(3);
-        (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_millis(20)));
-        engines.write(1, "forget:");
-        if is_interrupted {
-            (2..=3).for_each(|host| engines.part([1, host]));
-        }
-        // The group could apply 200 commands in a fifth of their timeout.
-        let calls = engines.propose_many(1, "forget:", if is_interrupted { 200 } else { 2000 });
+fn an_error_names_an_overload_if_there_is_one() {
+    for millis in [10, 30, 60] {
+        let reason = refusal_of_burst(millis, 2000, |_| {});
+        assert!(reason.contains("commands arrive faster"), "{millis} ms: {reason}");
+    }
+}
+
+#[test]
+fn an_error_does_not_blame_the_load_for_a_time_without_a_leader() {
+    // The group could apply these commands in a quarter of their timeout.
+    let reason = refusal_of_burst(20, 250, |engines| {
+        (2..=3).for_each(|host| engines.part([1, host]));
         engines.run(CALL_TIMEOUT * 3 / 5);
         engines.parted.clear();
-        let error = engines.wait(*calls.last().unwrap()).unwrap_err();
-        assert_eq!(error.kind, ErrorKind::NotAccepted);
-        error.reason
-    };
-    let reason = reason_of_last(false);
-    assert!(reason.contains("commands arrive faster"), "{reason}");
-    let reason = reason_of_last(true);
+    });
     assert!(reason.contains("for a leader or for earlier commands"), "{reason}");
+}
+
+#[test]
+fn an_error_does_not_blame_the_load_for_a_transfer() {
+    let mut engines = Engines::founded(3);
+    engines.write(1, "x");
+    engines.hold(1, 3, true);
+    engines.ask(1, Ask::Transfer(3));
+    let calls = engines.propose_within(ELECTION_TIMEOUT, 1, "x", 100);
+    let reason = engines.wait(calls[0]).unwrap_err().reason;
+    assert!(reason.contains("for a leader or for earlier commands"), "{reason}");
+}
+
+#[test]
+fn one_late_commit_in_the_past_lets_no_more_commands_into_the_log() {
+    let mut engines = Engines::founded(3);
+    engines.write(2, "forget:");
+    engines.hold(2, 1, true);
+    let late = engines.propose(2, "forget:");
+    engines.run(9 * TICK);
+    engines.hold(2, 1, false);
+    engines.wait(late).unwrap();
+    engines.run(2 * TICK);
+    engines.hang(2, true);
+    engines.propose_many(2, "forget:", 2000);
+    engines.run(CALL_TIMEOUT);
+    assert_eq!(engines.status(1).commands, 2 + 64);
 }

@@ -32,6 +32,15 @@ pub(crate) mod allowed {
             || sim.world.hosts[host].disk_latency > MILLIS
     }
 
+    /// A machine that takes this many percent of the majority's time may fall ever further behind,
+    /// and so finish a snapshot late.
+    ///
+    /// > host-guarantees.md: A lagging member catches up only when it applies faster than commands
+    /// > arrive.
+    pub(crate) const fn is_too_slow_for_load(slowness: u64) -> bool {
+        slowness > crate::harm::MAX_FIT_SLOWNESS
+    }
+
     /// A member that is closed, has stopped, or runs on an old copy need not serve calls.
     ///
     /// > host-guarantees.md: group not opened | Not ready.
@@ -370,6 +379,13 @@ pub(crate) mod margins {
     /// episode. It may still be catching up after an earlier fault.
     pub(crate) const fn time_to_settle(plan: &Plan) -> u64 {
         plan.progress_bound() / 2
+    }
+
+    /// The time that a majority gets to be ready, after an ideal processor has applied a burst. The
+    /// simulator cannot see when the last member has. Round trips and saves delay that, and a
+    /// member is ready only after a quick round.
+    pub(crate) const fn time_to_be_ready(election_timeout: u64) -> u64 {
+        4 * election_timeout
     }
 
     /// A host whose latency is too high for the election timeout counts as cut off.

@@ -21,7 +21,7 @@ use raftcore_host::testing::parts::{
 };
 use raftcore_host::{Answer, ApplyError, At, Event as HostEvent, Metrics, Options, StateMachine};
 
-use crate::exemptions::allowed;
+use crate::exemptions::{allowed, margins};
 use crate::failure::{self, check};
 use crate::latency::IdealQueue;
 use crate::simulator::{seconds, trace};
@@ -30,7 +30,7 @@ use crate::simulator::{seconds, trace};
 const ELECTION_TIMEOUT: u64 = SECONDS;
 const CALL_TIMEOUT: u64 = 10 * SECONDS;
 /// The slowest machine that leads and makes calls, in percent of the majority's time.
-const MAX_FIT_SLOWNESS: u64 = 110;
+pub(crate) const MAX_FIT_SLOWNESS: u64 = 110;
 const LONGEST_CALL: u64 = ELECTION_TIMEOUT / 3;
 /// The most time that a call spends on syncs, and on handing jobs to other threads.
 const SYNCS: u64 = 5 * MILLIS;
@@ -54,6 +54,8 @@ struct Workload {
     /// The steady load, in percent of the majority's capacity.
     load: u64,
     has_bursts: bool,
+    /// Whether the whole steady load comes from one member.
+    has_one_caller: bool,
 }
 
 impl Workload {
@@ -82,6 +84,7 @@ impl Workload {
             // Bursts, saves and the rare long commands bring the load to three quarters.
             load: random.between(5, if has_bursts { 45 } else { 69 }),
             has_bursts,
+            has_one_caller: random.percent(40),
         }
     }
 
@@ -97,9 +100,10 @@ impl Workload {
         if distances.len() > 1 { 4 * farthest } else { 0 }
     }
 
-    /// The time that a call needs besides the commands.
+    /// The time that a call needs besides the commands. It waits for the running batch and for its
+    /// own, and for one more while a small window grows.
     fn overhead(&self) -> u64 {
-        self.round_trips() + SYNCS + self.batch_cost * self.groups
+        self.round_trips() + SYNCS + 3 * self.batch_cost * self.groups
     }
 
     /// The hosts that lead and make calls. A much slower host cannot carry the load, so it is
@@ -181,7 +185,10 @@ pub(crate) struct Harm {
 impl Harm {
     pub(crate) fn new(seed: u64, trace_level: u64) -> Self {
         let mut random = Random::new(seed);
-        let workload = Workload::new(&mut random);
+        Self::with(Workload::new(&mut random), random, trace_level)
+    }
+
+    fn with(workload: Workload, mut random: Random, trace_level: u64) -> Self {
         Self {
             world: World::new(random.next(), workload.slowness.len()),
             random,
@@ -292,7 +299,10 @@ impl Harm {
     fn make_calls(&mut self) -> u64 {
         let pause = self.random.between(1, 60 * MILLIS);
         self.credit += (pause * self.workload.load / 100) as i64;
-        let (host, group) = self.caller();
+        let (host, group) = match self.workload.has_one_caller {
+            true => (self.workload.fit_hosts()[0], 1),
+            false => self.caller(),
+        };
         while self.credit > 0 {
             let cost = self.cost();
             self.credit -= cost as i64;
@@ -320,7 +330,8 @@ impl Harm {
             self.workload.round_trips(),
             ELECTION_TIMEOUT,
         ) {
-            self.overrun_ends = self.world.now + work * 100 / (100 - load) + 2 * ELECTION_TIMEOUT;
+            let applied = self.world.now + work * 100 / (100 - load);
+            self.overrun_ends = applied + margins::time_to_be_ready(ELECTION_TIMEOUT);
         }
         while work > 0 {
             let (host, group) = self.random.pick(&callers);
@@ -343,15 +354,12 @@ impl Harm {
             check!(now < self.overrun_ends, "harm-leader", "group {group} has changed its leader");
             self.first_terms.insert(group, first_term + changes);
         }
-        if ready <= self.hosts.len() / 2 {
-            check!(
-                now < self.overrun_ends,
-                "harm-ready",
-                "group {group} has {ready} ready members"
-            );
-            // The majority has not yet applied the burst.
-            self.overrun_ends = self.overrun_ends.max(now + ELECTION_TIMEOUT);
-        }
+        let is_ready = ready > self.hosts.len() / 2;
+        check!(
+            is_ready || now < self.overrun_ends,
+            "harm-ready",
+            "group {group}: {ready} are ready"
+        );
     }
 }
 
@@ -407,8 +415,8 @@ impl Harness for Harm {
             }
             Event::Save { host, group } => {
                 self.ideal.add(self.workload.save_cost, self.world.now);
-                let is_fit = self.workload.fit_hosts().contains(&host);
-                let call = if is_fit { self.begin("a snapshot") } else { 0 };
+                let is_unwell = allowed::is_too_slow_for_load(self.workload.slowness[host]);
+                let call = if is_unwell { 0 } else { self.begin("a snapshot") };
                 let save = Operation::new(group, call, Duration::MAX, OperationKind::Snapshot);
                 self.world.operate(host, save);
                 self.random.between(PERIOD, 2 * PERIOD)
@@ -457,5 +465,27 @@ impl Harness for Harm {
         failure::resume();
         self.events += 1;
         check!(self.events < 5_000_000, "spinning", "livelock: too many events");
+    }
+}
+
+/// Commands of unequal cost can look like a fixed cost, and round trips multiply the mistake. Few
+/// random workloads show that, so this one runs with many seeds.
+#[test]
+fn a_burst_in_one_of_many_distant_groups_does_no_harm() {
+    for seed in 0..if cfg!(debug_assertions) { 1 } else { 20 } {
+        let workload = Workload {
+            groups: 16,
+            slowness: vec![100; 3],
+            distances: vec![32_114, 23_610, 28_466],
+            shares_processor: true,
+            mean_cost: 30 * MILLIS,
+            batch_cost: 1250,
+            save_cost: 2122,
+            load: 6,
+            has_bursts: true,
+            has_one_caller: false,
+        };
+        let mut harm = Harm::with(workload, Random::new(seed), 0);
+        assert_eq!(failure::catch(|| harm.run()), Ok(()), "seed {seed}");
     }
 }

@@ -3,8 +3,7 @@
 
 use raftcore_host::testing::parts::{MILLIS, SECONDS};
 
-/// A call waits for the running batch and its own, and a small window needs a few more to grow.
-const MULTIPLE: u64 = 6;
+const MULTIPLE: u64 = 4;
 /// Flow control follows the load with a delay, so work still counts for this long after its end.
 const MEMORY: u64 = SECONDS;
 /// The time between two records of the waiting work.

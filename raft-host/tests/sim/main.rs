@@ -20,6 +20,7 @@
 //! | `crowd` | a separate run with many groups, whose snapshots wait in queues |
 //! | `harm`, `latency` | a separate run in which nobody is unwell, and nothing may go wrong |
 //! | `drain` | a separate run with a state that grows and shrinks on limited disks |
+//! | `lasting` | a separate test of a lasting overload between distant hosts |
 //! | `exemptions` | every case in which a check is skipped, widened or forgiven, and why |
 //!
 //! | variable | meaning |
@@ -48,6 +49,7 @@ mod harm;
 mod health;
 mod history;
 mod host;
+mod lasting;
 mod latency;
 mod machine;
 mod operator;

@@ -48,7 +48,7 @@ impl ApplyWait {
         let latest = (commands - round.commands, self.last);
         let (few, short) = latest.min(self.earlier);
         let (many, long) = latest.max(self.earlier);
-        if many * 2 >= few * 3 {
+        if many >= few * 2 {
             let of_few = long.saturating_sub(short).mul_f64(few as f64 / (many - few) as f64);
             self.fixed_cost = short.min(long).saturating_sub(of_few);
             self.earlier = latest;
@@ -58,7 +58,7 @@ impl ApplyWait {
     }
 
     /// The duration of the last round, or of the running one if that is longer.
-    pub(super) fn round(&self, context: &Context) -> Duration {
+    pub(crate) fn round(&self, context: &Context) -> Duration {
         let now = context.out.stopwatch;
         self.last.max(now.saturating_sub(self.round.as_ref().map_or(now, |round| round.began)))
     }

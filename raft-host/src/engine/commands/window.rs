@@ -11,7 +11,6 @@
 
 use std::time::Duration;
 
-use super::apply_wait::ApplyWait;
 use crate::engine::context::Context;
 
 /// The size of the window at the start, in commands. An unused window does not stay larger.
@@ -33,10 +32,11 @@ pub(crate) struct Window {
     peak: f64,
     /// This host's commands that were applied since the last measurement.
     applied: f64,
-    /// How long the last of them took to be committed, and the number of periods in that time.
-    round_trip: Duration,
+    /// How long the last of them took to be committed.
+    pub(super) round_trip: Duration,
+    /// For how many periods a command is in flight: those of the round trip, and one to apply it.
     periods: f64,
-    /// When the last of the entries that are being applied arrived as committed.
+    /// When the first of the entries that are being applied arrived as committed.
     pub(crate) committed: Duration,
     /// Whether the majority waits longer than this member. A command that is applied here then
     /// still waits there, so it makes no room for another. Instead, the whole window is free again
@@ -48,14 +48,13 @@ pub(crate) struct Window {
 
 impl Window {
     pub(super) fn new() -> Self {
-        Self { size: FIRST_SIZE, safe_size: FIRST_SIZE, ..Self::default() }
+        Self { size: FIRST_SIZE, safe_size: FIRST_SIZE, periods: 1.0, ..Self::default() }
     }
 
     /// How many more commands may be sent now.
     pub(super) fn room(&self) -> usize {
-        // Commands must not pile up while nothing is committed, but a round trip may take longer
-        // than the last one.
-        let most = (self.size * (1.0 + 2.0 * self.periods)).round();
+        // Commands must not pile up while nothing is committed.
+        let most = (self.size * self.periods).round();
         // Two commands are sent together, or each batch would hold only one of them.
         if most == 2.0 && self.in_flight > 0.0 {
             return 0;
@@ -83,28 +82,32 @@ impl Window {
 
     /// Called with each new measurement of this member's wait.
     pub(crate) fn on_own_wait(&mut self, wait: Duration, context: &Context) {
-        let commands = std::mem::take(&mut self.applied);
         if !self.is_throttled {
-            self.resize(commands, wait, context);
+            self.resize(self.applied, wait, context);
         }
+        self.applied = 0.0;
     }
 
-    pub(crate) fn tick(&mut self, own: &ApplyWait, majority_wait: Duration, context: &Context) {
+    /// `round` is how long this member takes to apply what has been committed.
+    pub(crate) fn tick(&mut self, round: Duration, majority_wait: Duration, context: &Context) {
         let tick = context.tick();
-        let own_wait = own.wait(context);
         // Reports are a tick old, so a smaller difference than that means nothing. But while
         // throttling holds commands back, it may be the only reason for a short wait.
         let holds_back = self.is_throttled && self.recent >= self.size;
-        self.is_throttled = majority_wait > if holds_back { own_wait } else { own_wait + tick };
+        self.is_throttled = majority_wait > if holds_back { round } else { round + tick };
         let used = std::mem::replace(&mut self.peak, self.in_flight).max(self.recent);
-        let period = context.target_wait().max(own.round(context));
-        self.periods = self.round_trip.div_duration_f64(period);
+        let period = context.target_wait().max(round);
+        if self.in_flight == 0.0 {
+            // The next commands may meet another leader, or a state machine that has slowed down.
+            self.round_trip = Duration::ZERO;
+        }
+        self.periods = 1.0 + self.round_trip.div_duration_f64(period);
         self.safe_size = self.safe_size.min(FIRST_SIZE.max(used * GROWTH));
         if !self.is_throttled {
             self.size = self.size.min(self.safe_size.max(used.max(1.0) * 2.0));
+            self.recent -= self.size * tick.div_duration_f64(period);
             // A window that has shrunk owes nothing for its former size.
-            let paid = self.size * tick.div_duration_f64(period);
-            self.recent = (self.recent - paid).clamp(0.0, self.size);
+            self.recent = self.recent.clamp(0.0, self.size);
         } else if context.now() + tick
             > self.renewed + majority_wait.min(context.election_timeout())
         {
@@ -127,8 +130,8 @@ impl Window {
         // The wait of a single command may be all fixed cost. Only a larger batch can tell.
         let may_try = self.size > 1.0 || wait * 2 < context.election_timeout();
         let least = if commands == 1.0 && may_try { 2.0 } else { 1.0 };
-        // A few commands say little about many.
-        let grown = (commands * GROWTH).clamp(self.size, self.size + commands);
+        // The window at most doubles in a round trip, and a few commands say little about many.
+        let grown = (commands * GROWTH).clamp(self.size, self.size + commands / self.periods);
         self.size = scaled.min(self.safe_size.max(grown)).max(least);
     }
 }

@@ -253,9 +253,11 @@ impl Engine {
         self.inputs.requests.shrink_to(KEPT_ITEMS);
         self.inputs.operations.shrink_to(KEPT_ITEMS);
         // A member that lacks room gets ticks, because it keeps trying to save or receive.
-        let mut ticked =
-            self.groups.ticked_ids().into_iter().filter_map(|id| self.groups.running(id));
-        let lacks_room = ticked.any(|it| it.lacks_room(&self.context));
+        let lacks_room = self
+            .groups
+            .ticked_ids()
+            .iter()
+            .any(|id| self.groups.running(*id).is_some_and(|it| it.lacks_room(&self.context)));
         let Context { out, disk, peers, .. } = &mut self.context;
         out.shrink();
         disk.space.tick(&disk.folder);

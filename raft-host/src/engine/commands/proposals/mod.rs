@@ -518,24 +518,25 @@ impl Proposals {
         self.take_in_flight(|flight| flight.calls.iter().all(is_late));
     }
 
-    /// Refuses the commands that have waited behind others for three quarters of their timeout.
-    /// Sent any later, they would risk an unknown outcome. `late` gets the time of the call. Also
-    /// refuses the commands that later ones have overtaken.
+    /// Refuses the commands that have waited behind others for three quarters of their timeout,
+    /// less the round trip. Sent any later, they would risk an unknown outcome. Also refuses those
+    /// that later commands have overtaken.
     pub(crate) fn refuse_late(
         &mut self,
         now: Duration,
-        late: impl Fn(Duration) -> Error,
+        late: impl Fn() -> Error,
         out: &mut Outbox,
     ) {
         if self.queue.len() <= self.room().0 {
             return;
         }
         let last_applied = self.last_applied;
+        let committed = now + self.window.round_trip;
         self.refuse_queued(out, |it| {
-            let is_late = it.deadline.saturating_sub(now) <= now.saturating_sub(it.began) / 3;
+            let is_late = it.deadline <= committed + now.saturating_sub(it.began) / 3;
             let is_overtaken = it.number < last_applied;
             (!it.is_urgent() && (is_late || is_overtaken))
-                .then(|| if is_overtaken { Error::not_accepted(OVERTAKEN) } else { late(it.began) })
+                .then(|| if is_overtaken { Error::not_accepted(OVERTAKEN) } else { late() })
         });
     }
 
@@ -570,8 +571,9 @@ impl Proposals {
     /// Fails the queued commands that can be encoded only in version 2 of the host's formats, so
     /// that they do not block the queue.
     pub(crate) fn refuse_version_two(&mut self, out: &mut Outbox) {
-        let error = || Error::not_accepted(NEEDS_VERSION_TWO);
-        self.refuse_queued(out, |it| it.kind.needs_version_two().then(error));
+        self.refuse_queued(out, |it| {
+            it.kind.needs_version_two().then(|| Error::not_accepted(NEEDS_VERSION_TWO))
+        });
     }
 
     /// Fails all commands, because this host cannot continue or is closed.
@@ -678,7 +680,7 @@ mod tests {
         assert!(!proposals.is_waiting());
         proposals.take_callers(&Part::check(&later).unwrap(), &mut out).unwrap();
         assert!(!proposals.is_waiting());
-        proposals.refuse_late(Duration::ZERO, |_| Error::not_accepted("late"), &mut out);
+        proposals.refuse_late(Duration::ZERO, || Error::not_accepted("late"), &mut out);
         assert!(matches!(out.answers(), [(8, Err(Error { kind: ErrorKind::NotAccepted, .. }))]));
     }
 

@@ -168,20 +168,17 @@ impl Running {
     pub(super) fn tick_calls(&mut self, context: &mut Context) {
         self.pursue_waits(context);
         self.forget_late_commands(context);
-        self.calls.proposals.window.tick(
-            &self.work.apply_wait,
-            self.health.from_leader.wait,
-            context,
-        );
+        let round = self.work.apply_wait.round(context);
+        self.calls.proposals.window.tick(round, self.health.from_leader.wait, context);
         if self.calls.is_empty() {
             return;
         }
         let since = context.now().saturating_sub(context.election_timeout());
         if !self.health.keeps_up()
-            || self.health.from_leader.is_commit_stuck
+            || self.timers.propose_after > since
             || self.calls.proposals.in_flight_since().is_some_and(|sent| sent < since)
         {
-            self.timers.interrupted = context.now();
+            self.timers.interrupted_until = context.after_timeouts(3);
         }
         let is_silent = |route: &Route| {
             context.peers.directory.link(*route).is_none_or(|link| link.last_heard < since)
@@ -194,19 +191,16 @@ impl Running {
             .collect();
         let has_leader = self.leader().is_some();
         if has_leader {
-            let has_majority = self.is_majority(|voter| !silent.contains(&voter.host.0));
-            let late = |began| {
-                let why = if !has_majority {
-                    "no majority responds, and the command has waited for most of its timeout"
-                } else if began > self.timers.interrupted {
-                    "commands arrive faster than the group commits and applies them, and this one \
-                     has waited for most of its timeout: retry after a pause"
-                } else {
-                    "the command has waited for most of its timeout, for a leader or for earlier \
-                     commands: retry on a member that is ready"
-                };
-                context.peers.timeout_error(ErrorKind::NotAccepted, why, silent.clone())
+            let why = if !self.is_majority(|voter| !silent.contains(&voter.host.0)) {
+                "no majority responds, and the command has waited for most of its timeout"
+            } else if context.now() > self.timers.interrupted_until {
+                "commands arrive faster than the group commits and applies them, and this one has \
+                 waited for most of its timeout: retry after a pause"
+            } else {
+                "the command has waited for most of its timeout, for a leader or for earlier \
+                 commands: retry, if possible on a member that is ready"
             };
+            let late = || context.peers.timeout_error(ErrorKind::NotAccepted, why, silent.clone());
             self.calls.proposals.refuse_late(context.now(), late, &mut context.out);
         }
         let is_quorum_lost = self.is_quorum_lost(context);

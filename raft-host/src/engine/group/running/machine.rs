@@ -124,7 +124,7 @@ impl Running {
             is_alone: context.backlog_bytes == self.backlog.bytes,
         });
         self.work.has_read_last = false;
-        self.calls.proposals.window.committed = self.paging.last_taken;
+        self.calls.proposals.window.committed = self.paging.waits_since;
         let mut application = Box::new(Application::new(batches, after, &mut self.applied.state));
         let skipped = self.skips.commands();
         let done = skipped.partition_point(|command| *command <= self.applied.state.commands);

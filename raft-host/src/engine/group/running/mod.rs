@@ -156,8 +156,9 @@ struct Timers {
     first_election: Option<u32>,
     /// Proposals pause until this time, because the last proposal was refused.
     propose_after: Duration,
-    /// When calls last waited for another reason than the load.
-    interrupted: Duration,
+    /// Until this time, a late command is not blamed on the load, because something else has just
+    /// held up the group.
+    interrupted_until: Duration,
     register_after: Duration,
     is_registered: bool,
 }

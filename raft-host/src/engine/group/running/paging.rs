@@ -15,8 +15,8 @@ pub(super) struct Paging {
     pub(super) bytes: u64,
     /// Whether the node was told to stop returning committed entries.
     is_paused: bool,
-    /// When the node last returned committed entries.
-    pub(super) last_taken: Duration,
+    /// When the node returned the first of the entries that wait for the state machine.
+    pub(super) waits_since: Duration,
 }
 
 pub(super) fn bytes_of(page: &StorageApply) -> u64 {
@@ -70,7 +70,9 @@ impl Running {
     pub(super) fn on_page_taken(&mut self, page: &StorageApply, context: &mut Context) {
         let bytes = bytes_of(page);
         self.paging.bytes += bytes;
-        self.paging.last_taken = context.out.stopwatch;
+        if self.to_apply.is_empty() {
+            self.paging.waits_since = context.out.stopwatch;
+        }
         context.pages.take(bytes);
     }
 
