@@ -175,3 +175,15 @@ fn one_late_commit_in_the_past_lets_no_more_commands_into_the_log() {
     engines.run(CALL_TIMEOUT);
     assert_eq!(engines.status(1).commands, 2 + 64);
 }
+
+#[test]
+fn a_stalled_link_does_not_count_twice_against_a_queued_command() {
+    let mut engines = Engines::founded(3);
+    (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_millis(1)));
+    engines.hold(2, 1, true);
+    let calls = engines.propose_within(2 * ELECTION_TIMEOUT, 2, "forget:", 300);
+    engines.run(9 * TICK);
+    engines.hold(2, 1, false);
+    engines.run(2 * ELECTION_TIMEOUT);
+    assert_eq!(outcomes(&engines, &calls), [300, 0, 0]);
+}

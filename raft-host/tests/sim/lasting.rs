@@ -122,7 +122,8 @@ impl Harness for Overload {
 #[test]
 fn distant_hosts_refuse_the_excess_of_an_overload_and_stay_ready() {
     let all = &[0, 1, 2][..];
-    let cases = [(75, 2, &[1][..], 5), (75, 4, all, 14), (150, 10, all, 14)];
+    // The one-way latency in ms, the timeout in seconds, the callers, and their pause in ms.
+    let cases = [(75, 2, &[1][..], 5), (1, 3, all, 14), (75, 5, all, 14), (150, 5, all, 14)];
     let count = if cfg!(debug_assertions) { 1 } else { cases.len() };
     for (latency, timeout, callers, pause) in cases.into_iter().take(count) {
         let it = Overload::run(0, latency * MILLIS, timeout * SECONDS, callers, pause * MILLIS);

@@ -519,11 +519,13 @@ impl Proposals {
     }
 
     /// Refuses the commands that have waited behind others for three quarters of their timeout,
-    /// less the round trip. Sent any later, they would risk an unknown outcome. Also refuses those
-    /// that later commands have overtaken.
+    /// less the round trip. Sent any later, they would risk an unknown outcome. The round trip
+    /// counts up to `longest`, because a longer one was probably a pause. Also refuses the commands
+    /// that later ones have overtaken.
     pub(crate) fn refuse_late(
         &mut self,
         now: Duration,
+        longest: Duration,
         late: impl Fn() -> Error,
         out: &mut Outbox,
     ) {
@@ -531,7 +533,7 @@ impl Proposals {
             return;
         }
         let last_applied = self.last_applied;
-        let committed = now + self.window.round_trip;
+        let committed = now + self.window.round_trip.min(longest);
         self.refuse_queued(out, |it| {
             let is_late = it.deadline <= committed + now.saturating_sub(it.began) / 3;
             let is_overtaken = it.number < last_applied;
@@ -680,7 +682,12 @@ mod tests {
         assert!(!proposals.is_waiting());
         proposals.take_callers(&Part::check(&later).unwrap(), &mut out).unwrap();
         assert!(!proposals.is_waiting());
-        proposals.refuse_late(Duration::ZERO, || Error::not_accepted("late"), &mut out);
+        proposals.refuse_late(
+            Duration::ZERO,
+            Duration::ZERO,
+            || Error::not_accepted("late"),
+            &mut out,
+        );
         assert!(matches!(out.answers(), [(8, Err(Error { kind: ErrorKind::NotAccepted, .. }))]));
     }
 

@@ -201,7 +201,12 @@ impl Running {
                  commands: retry, if possible on a member that is ready"
             };
             let late = || context.peers.timeout_error(ErrorKind::NotAccepted, why, silent.clone());
-            self.calls.proposals.refuse_late(context.now(), late, &mut context.out);
+            self.calls.proposals.refuse_late(
+                context.now(),
+                context.election_timeout() / 2,
+                late,
+                &mut context.out,
+            );
         }
         let is_quorum_lost = self.is_quorum_lost(context);
         let has_disagreement = self.voters().any(|voter| self.skips.disagrees_with(voter.id));

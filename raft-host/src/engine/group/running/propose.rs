@@ -60,13 +60,14 @@ impl Running {
             // `MAX_UNSENT_BEFORE_COMMANDS`. But other groups' entries could keep the buffer above
             // that limit and starve this group. So a group with no command in flight uses the
             // higher `MAX_UNSENT_BEFORE_ENTRIES`, which lets one batch of commands through.
-            let limit = |in_flight_since| match in_flight_since {
-                None => MAX_UNSENT_BEFORE_ENTRIES,
-                Some(_) => MAX_UNSENT_BEFORE_COMMANDS,
-            };
-            while context.peers.has_room(leader, limit(self.calls.proposals.in_flight_since()))
-                && let Some(part) =
-                    self.calls.proposals.next_to_forward(term, context.out.stopwatch)
+            while context.peers.has_room(
+                leader,
+                self.calls
+                    .proposals
+                    .in_flight_since()
+                    .map_or(MAX_UNSENT_BEFORE_ENTRIES, |_| MAX_UNSENT_BEFORE_COMMANDS),
+            ) && let Some(part) =
+                self.calls.proposals.next_to_forward(term, context.out.stopwatch)
             {
                 self.send_frame(context, leader, GroupFrame::Forward { term, part });
             }
