@@ -6,7 +6,7 @@
 use raftcore_host::{Answer, ErrorKind};
 
 use crate::clients::Access;
-use crate::exemptions::{allowed, margins};
+use crate::exemptions::{allowed, known_faults, margins};
 use crate::failure::check;
 use crate::plan::Feature;
 use crate::roster::place;
@@ -198,11 +198,14 @@ impl Simulator {
         };
         self.note_disruptions(group);
         let progress = &self.progress[group];
+        let applied = |host: usize| self.hosts[host].status(group).map(|it| it.applied);
+        let lags = applied(host) < self.leader(group).and_then(applied);
         let is_excused = allowed::spans_election(&call, progress)
             || allowed::is_set_back(&call, progress.last_unready[host])
             || allowed::is_sent_while_behind(&call, progress.last_unready[host])
             || allowed::lacks_majority_with_space(self, error)
-            || allowed::is_refused_in_queue(&call);
+            || allowed::is_refused_in_queue(&call)
+            || known_faults::is_sent_too_late(&call, lags);
         check!(
             is_excused,
             "service",

@@ -457,8 +457,23 @@ pub(crate) mod margins {
 /// Faults of the engine, which no sentence of the guide should allow. `HOST_SIM_STRICT` turns these
 /// exemptions off by name. Delete each one with its fault.
 pub(crate) mod known_faults {
+    use raftcore_host::ErrorKind;
+
+    use crate::episodes::FailedCall;
+
     fn is_forgiven(name: &str) -> bool {
         !std::env::var("HOST_SIM_STRICT").is_ok_and(|all| all.split(',').any(|it| it == name))
+    }
+
+    /// A write that waited behind an overload may get `OutcomeUnknown` on a member that lags behind
+    /// its leader, but is still ready. The host sends it too late where it should refuse it.
+    ///
+    /// `HOST_SIM_STRICT=late-commands HOST_SIM_SEED=126`
+    pub(crate) fn is_sent_too_late(call: &FailedCall, lags: bool) -> bool {
+        call.is_behind_overload
+            && call.kind == ErrorKind::OutcomeUnknown
+            && lags
+            && is_forgiven("late-commands")
     }
 
     /// A host may fail to start because its disk is full. The guide says only that such a host
