@@ -8,11 +8,12 @@ use std::time::Duration;
 
 use raftcore_host::engine::{Ask, CommandKind, Job, Operation, OperationKind, Request};
 use raftcore_host::testing::parts::{
-    Conditions, Harness, MILLIS, Random, SECONDS, SimHost, World, address_text,
+    Conditions, Harness, MILLIS, Random, SECONDS, World, address_text,
 };
 use raftcore_host::{Answer, ApplyError, At, Event as HostEvent, Options, StateMachine};
 use raftcore_log::Disk;
 
+use crate::exemptions::allowed;
 use crate::failure::{self, check};
 use crate::simulator::{seconds, trace};
 
@@ -134,9 +135,8 @@ impl Drain {
                 self.run_for(10 * MILLIS);
             }
             let Some(Err(error)) = self.answers.remove(&call) else { return };
-            // The log may have taken the room, which the host does not know to keep.
-            let would_fit = |host: &SimHost| host.disk.free_bytes() > Some(self.size + FILE);
-            if !self.world.hosts.iter().all(would_fit) {
+            let mut free = self.world.hosts.iter().map(|host| host.disk.free_bytes());
+            if free.any(|free| allowed::log_has_taken_the_room(free, self.size + FILE)) {
                 return;
             }
             check!(

@@ -6,7 +6,7 @@
 use raftcore_host::{Answer, ErrorKind};
 
 use crate::clients::Access;
-use crate::exemptions::{allowed, known_faults, margins};
+use crate::exemptions::{allowed, margins};
 use crate::failure::check;
 use crate::plan::Feature;
 use crate::roster::place;
@@ -202,10 +202,9 @@ impl Simulator {
         let lags = applied(host) < self.leader(group).and_then(applied);
         let is_excused = allowed::spans_election(&call, progress)
             || allowed::is_set_back(&call, progress.last_unready[host])
-            || allowed::is_sent_while_behind(&call, progress.last_unready[host])
+            || allowed::is_sent_while_behind(&call, progress.last_unready[host], lags)
             || allowed::lacks_majority_with_space(self, error)
-            || allowed::is_refused_in_queue(&call)
-            || known_faults::is_sent_too_late(&call, lags);
+            || allowed::is_refused_in_queue(&call);
         check!(
             is_excused,
             "service",

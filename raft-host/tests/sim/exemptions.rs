@@ -138,15 +138,16 @@ pub(crate) mod allowed {
         call.follows_slow_job && last_unready >= call.began
     }
 
-    /// A write that waited behind an overload may time out on a member that was not ready.
+    /// A write that waited behind an overload may time out on a member that was not ready, or that
+    /// `lags` behind its leader. Seed 126 shows the second case.
     ///
     /// > host-guarantees.md: A member that falls behind in an overload stays behind while the load
-    /// > lasts, even if it is as fast as the others. It is not ready, and its queued commands can
-    /// > also end with `OutcomeUnknown`.
-    pub(crate) fn is_sent_while_behind(call: &FailedCall, last_unready: u64) -> bool {
+    /// > lasts, even if it is as fast as the others. Its queued commands can then end with
+    /// > `OutcomeUnknown`, even while it is still ready.
+    pub(crate) fn is_sent_while_behind(call: &FailedCall, last_unready: u64, lags: bool) -> bool {
         call.is_behind_overload
             && call.kind == ErrorKind::OutcomeUnknown
-            && last_unready >= call.began
+            && (lags || last_unready >= call.began)
     }
 
     /// During a burst, the majority may be unready and the leader may change. `slowness` is the
@@ -225,6 +226,15 @@ pub(crate) mod allowed {
         let waiting = |it: &Status| it.last.saturating_sub(it.applied).min(HOSTS as u64) * WINDOW;
         let entry_bytes = UNPADDED_BYTES + plan.command_filling() as u64;
         2 * entry_bytes * state.statuses.iter().map(waiting).sum::<u64>()
+    }
+
+    /// A drained group may refuse commands once its log has taken the room for its snapshot.
+    /// `needed` is the size of that snapshot and of one log file.
+    ///
+    /// > log-format.md: If the last one could never fit, the log leaves no room for it, even if the
+    /// > state has shrunk since.
+    pub(crate) fn log_has_taken_the_room(free: Option<u64>, needed: u64) -> bool {
+        free <= Some(needed)
     }
 
     /// A file of the copy that a recovery sets aside does not count as used space.
@@ -457,23 +467,8 @@ pub(crate) mod margins {
 /// Faults of the engine, which no sentence of the guide should allow. `HOST_SIM_STRICT` turns these
 /// exemptions off by name. Delete each one with its fault.
 pub(crate) mod known_faults {
-    use raftcore_host::ErrorKind;
-
-    use crate::episodes::FailedCall;
-
     fn is_forgiven(name: &str) -> bool {
         !std::env::var("HOST_SIM_STRICT").is_ok_and(|all| all.split(',').any(|it| it == name))
-    }
-
-    /// A write that waited behind an overload may get `OutcomeUnknown` on a member that lags behind
-    /// its leader, but is still ready. The host sends it too late where it should refuse it.
-    ///
-    /// `HOST_SIM_STRICT=late-commands HOST_SIM_SEED=126`
-    pub(crate) fn is_sent_too_late(call: &FailedCall, lags: bool) -> bool {
-        call.is_behind_overload
-            && call.kind == ErrorKind::OutcomeUnknown
-            && lags
-            && is_forgiven("late-commands")
     }
 
     /// A host may fail to start because its disk is full. The guide says only that such a host

@@ -253,11 +253,9 @@ impl Engine {
         self.inputs.requests.shrink_to(KEPT_ITEMS);
         self.inputs.operations.shrink_to(KEPT_ITEMS);
         // A member that lacks room gets ticks, because it keeps trying to save or receive.
-        let lacks_room = self
-            .groups
-            .ticked_ids()
-            .iter()
-            .any(|id| self.groups.running(*id).is_some_and(|it| it.lacks_room(&self.context)));
+        let ticked = self.groups.ticked_ids();
+        let mut running = ticked.iter().filter_map(|id| self.groups.running(*id));
+        let lacks_room = running.any(|member| member.lacks_room(&self.context));
         let Context { out, disk, peers, .. } = &mut self.context;
         out.shrink();
         disk.space.tick(&disk.folder);

@@ -86,6 +86,10 @@ impl Application {
         state.requests = std::mem::take(&mut self.requests);
     }
 
+    pub(super) const fn has_failed(&self) -> bool {
+        self.failure.is_some()
+    }
+
     pub(super) fn run(&mut self, machine: &mut Machine) {
         let batches = std::mem::take(&mut self.batches);
         let after = self.after;
@@ -116,7 +120,7 @@ impl Application {
             self.failure = Some((entry, failure));
         }
         self.batches = batches;
-        self.notes.take().into_iter().for_each(|notes| notes.end(self.failure.is_some()));
+        self.notes.take().into_iter().for_each(|notes| notes.end(self.has_failed()));
     }
 
     /// Runs `apply` for the current command. If commands are being applied one by one after a

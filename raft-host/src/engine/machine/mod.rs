@@ -235,7 +235,7 @@ impl Machine {
             }
             Task::Apply(mut application) => {
                 application.run(self);
-                if application.failure.is_some() {
+                if application.has_failed() {
                     return Ok(Output::Applied(application));
                 }
                 Output::Applied(application)

@@ -223,7 +223,11 @@ impl Proposals {
     }
 
     pub(crate) fn is_waiting(&self) -> bool {
-        self.may_send() || !self.forwarded.is_empty() || self.forward_again_from.is_some()
+        self.may_send() || self.has_forwarded() || self.forward_again_from.is_some()
+    }
+
+    const fn has_forwarded(&self) -> bool {
+        !self.forwarded.is_empty()
     }
 
     fn may_send(&self) -> bool {
@@ -304,7 +308,7 @@ impl Proposals {
             (None, entry, Vec::new())
         };
         let mut forwarded = Vec::new();
-        while entry.len() < MAX_BATCH_BYTES && !self.forwarded.is_empty() {
+        while entry.len() < MAX_BATCH_BYTES && self.has_forwarded() {
             let next = self.forwarded.remove(0);
             entry.put_raw(&next.part);
             forwarded.push(next);
@@ -315,13 +319,8 @@ impl Proposals {
     /// Records that this host, as the leader, has appended a batch to its log.
     pub(crate) fn on_appended(&mut self, batch: Batch, term: u64, since: Duration) {
         if let Some(first) = batch.first {
-            self.add_flight(InFlight {
-                first,
-                term,
-                calls: batch.calls,
-                part: Bytes::new(),
-                since,
-            });
+            let in_flight = InFlight { first, term, calls: batch.calls, part: Bytes::new(), since };
+            self.add_flight(in_flight);
         }
     }
 
@@ -367,7 +366,8 @@ impl Proposals {
         }
         let (first, part, calls) = self.next_part(Vec::with_capacity(self.next_bytes()));
         let part = Bytes::from(part);
-        self.add_flight(InFlight { first, term, calls, part: part.clone(), since });
+        let in_flight = InFlight { first, term, calls, part: part.clone(), since };
+        self.add_flight(in_flight);
         Some(part)
     }
 
@@ -421,7 +421,8 @@ impl Proposals {
             self.turned_back = self.turned_back.max(flight.calls[0].number);
             return self.put_back(flight.calls);
         };
-        flight.calls.iter().for_each(|it| it.answer(Err(Error::not_accepted(&reason)), out));
+        let error = Error::not_accepted(reason);
+        flight.calls.iter().for_each(|proposal| proposal.answer(Err(error.clone()), out));
     }
 
     /// Returns `answer` to every in-flight call that proposed `command`. This is for commands whose
@@ -478,7 +479,8 @@ impl Proposals {
     /// in-flight commands whose results this host never saw.
     pub(crate) fn on_snapshot(&mut self, term: u64, out: &mut Outbox) {
         let overtaken = self.take_in_flight(|flight| flight.term <= term);
-        let error = Error::unknown("this member restored a snapshot that may contain the command");
+        let reason = "this member restored a snapshot that may contain the command";
+        let error = Error::unknown(reason);
         // A requeued command must not be applied after later ones that the snapshot contains.
         let latest = overtaken.iter().map(|flight| flight.calls[0].number).max().unwrap_or(0);
         self.refuse_queued(out, |it| {
@@ -519,13 +521,12 @@ impl Proposals {
     }
 
     /// Refuses the commands that have waited behind others for three quarters of their timeout,
-    /// less the round trip. Sent any later, they would risk an unknown outcome. The round trip
-    /// counts up to `longest`, because a longer one was probably a pause. Also refuses the commands
-    /// that later ones have overtaken.
+    /// less the round trip. Sent any later, they would risk an unknown outcome. Also refuses the
+    /// commands that later ones have overtaken.
     pub(crate) fn refuse_late(
         &mut self,
         now: Duration,
-        longest: Duration,
+        longest_round_trip: Duration,
         late: impl Fn() -> Error,
         out: &mut Outbox,
     ) {
@@ -533,7 +534,7 @@ impl Proposals {
             return;
         }
         let last_applied = self.last_applied;
-        let committed = now + self.window.round_trip.min(longest);
+        let committed = now + self.window.round_trip.min(longest_round_trip);
         self.refuse_queued(out, |it| {
             let is_late = it.deadline <= committed + now.saturating_sub(it.began) / 3;
             let is_overtaken = it.number < last_applied;
@@ -573,9 +574,8 @@ impl Proposals {
     /// Fails the queued commands that can be encoded only in version 2 of the host's formats, so
     /// that they do not block the queue.
     pub(crate) fn refuse_version_two(&mut self, out: &mut Outbox) {
-        self.refuse_queued(out, |it| {
-            it.kind.needs_version_two().then(|| Error::not_accepted(NEEDS_VERSION_TWO))
-        });
+        let error = || Error::not_accepted(NEEDS_VERSION_TWO);
+        self.refuse_queued(out, |it| it.kind.needs_version_two().then(error));
     }
 
     /// Fails all commands, because this host cannot continue or is closed.

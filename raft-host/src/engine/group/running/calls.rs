@@ -201,12 +201,9 @@ impl Running {
                  commands: retry, if possible on a member that is ready"
             };
             let late = || context.peers.timeout_error(ErrorKind::NotAccepted, why, silent.clone());
-            self.calls.proposals.refuse_late(
-                context.now(),
-                context.election_timeout() / 2,
-                late,
-                &mut context.out,
-            );
+            // A longer round trip was probably a pause, which the next command will not meet.
+            let longest = context.election_timeout() / 2;
+            self.calls.proposals.refuse_late(context.now(), longest, late, &mut context.out);
         }
         let is_quorum_lost = self.is_quorum_lost(context);
         let has_disagreement = self.voters().any(|voter| self.skips.disagrees_with(voter.id));

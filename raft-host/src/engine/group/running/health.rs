@@ -84,7 +84,8 @@ impl Running {
     /// the snapshot again with each heartbeat.
     pub(crate) fn on_no_room_for_snapshot(&mut self, bytes: u64, context: &mut Context) {
         self.health.lacks_room_until = context.after_timeouts(1);
-        self.warn(context, format!("the disk has no room for a snapshot of {bytes} bytes"));
+        let reason = format!("the disk has no room for a snapshot of {bytes} bytes");
+        self.warn(context, reason);
     }
 
     /// Whether the disk counts as full for this member, because its snapshot did not fit.

@@ -17,8 +17,9 @@ use crate::types::error::Error;
 /// Notifies a host that the commands that it forwarded were not appended. If `reason` is `None`,
 /// that host forwards the commands again.
 fn refuse(part: &Forwarded, tag: GroupTag, reason: Option<&str>, context: &mut Context) {
+    let first = part.first;
     let frame = GroupFrame::NotProposed {
-        first: part.first,
+        first,
         reason: reason.map(str::to_owned),
         origin: Some(part.origin),
     };
@@ -60,14 +61,13 @@ impl Running {
             // `MAX_UNSENT_BEFORE_COMMANDS`. But other groups' entries could keep the buffer above
             // that limit and starve this group. So a group with no command in flight uses the
             // higher `MAX_UNSENT_BEFORE_ENTRIES`, which lets one batch of commands through.
-            while context.peers.has_room(
-                leader,
-                self.calls
-                    .proposals
-                    .in_flight_since()
-                    .map_or(MAX_UNSENT_BEFORE_ENTRIES, |_| MAX_UNSENT_BEFORE_COMMANDS),
-            ) && let Some(part) =
-                self.calls.proposals.next_to_forward(term, context.out.stopwatch)
+            let limit = |in_flight_since| match in_flight_since {
+                None => MAX_UNSENT_BEFORE_ENTRIES,
+                Some(_) => MAX_UNSENT_BEFORE_COMMANDS,
+            };
+            while context.peers.has_room(leader, limit(self.calls.proposals.in_flight_since()))
+                && let Some(part) =
+                    self.calls.proposals.next_to_forward(term, context.out.stopwatch)
             {
                 self.send_frame(context, leader, GroupFrame::Forward { term, part });
             }
@@ -100,11 +100,10 @@ impl Running {
         let refusal = self.refusal(context);
         // While nothing can be committed, more commands would only pile up in the log.
         let is_blocked = refusal.is_some() || self.health.from_leader.is_commit_stuck;
+        let may_append = !is_blocked && !context.disk.is_space_short;
         let proposals = &mut self.calls.proposals;
         while let Some(batch) = proposals.next_batch(time) {
-            let has_room = !is_blocked
-                && !context.disk.is_space_short
-                && context.disk.space.admit(batch.entry.len() as u64, false);
+            let has_room = may_append && context.disk.space.admit(batch.entry.len() as u64, false);
             if has_room && self.node.propose(batch.entry.clone()).is_ok() {
                 proposals.on_appended(batch, term, context.out.stopwatch);
                 continue;

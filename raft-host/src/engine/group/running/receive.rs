@@ -33,9 +33,10 @@ impl Running {
             GroupFrame::Forward { term, part } => {
                 self.on_forward(sender.endpoint, term, part, context);
             }
-            // The refusal of a leader on protocol version 1 has no `origin`, which identifies the
-            // process that forwarded the commands. Such a refusal is ignored: it could refer to
-            // commands that this host forwarded before this host restarted.
+            // A leader on protocol version 1 has refused forwarded commands. Its refusal has no
+            // `origin`, which identifies the process that forwarded them. Ignore the refusal: it
+            // could refer to commands that this host forwarded before this host restarted.
+            GroupFrame::NotProposed { origin: None, .. } => {}
             GroupFrame::NotProposed { first, reason, origin: Some(origin) } => {
                 self.calls.proposals.on_not_proposed(origin, first, reason, &mut context.out);
                 self.timers.propose_after = context.now() + context.tick();
