@@ -33,6 +33,8 @@ pub(crate) struct Episode {
 struct Counts {
     /// The number of calls on healthy members that succeeded, or that the state machine rejected.
     answered: u32,
+    /// When the first write among them was answered. Callers may have paused until then.
+    first_write: Option<u64>,
     leader: Option<usize>,
     leader_changes: u32,
 }
@@ -184,7 +186,11 @@ impl Simulator {
             return;
         }
         let Some(error) = answer.as_ref().err().filter(|it| it.kind != ErrorKind::Rejected) else {
-            episode.groups[group].answered += 1;
+            let counts = &mut episode.groups[group];
+            counts.answered += 1;
+            if access == Access::Write {
+                counts.first_write.get_or_insert(self.world.now);
+            }
             return;
         };
         let Episode { feature, from, .. } = *episode;
@@ -204,6 +210,7 @@ impl Simulator {
             || allowed::is_set_back(&call, progress.last_unready[host])
             || allowed::is_sent_while_behind(&call, progress.last_unready[host], lags)
             || allowed::lacks_majority_with_space(self, error)
+            || allowed::is_overtaken_without_majority(self, error)
             || allowed::is_refused_in_queue(&call);
         check!(
             is_excused,
@@ -235,10 +242,11 @@ impl Simulator {
         // the meantime.
         let unfit = unfit.filter(|&host| self.is_degraded(host));
         for (counts, id) in groups.into_iter().zip(1..) {
-            let Counts { answered, leader, leader_changes } = counts;
+            let Counts { answered, first_write, leader, leader_changes } = counts;
             let place = format!("group {id} with {feature:?}, since {}", seconds(from));
             let is_kept = unfit.is_some() && leader == unfit && leader_changes == 0;
-            let is_busy = answered >= margins::CALLS_THAT_SHOW_SLOWNESS;
+            let is_busy = answered >= margins::CALLS_THAT_SHOW_SLOWNESS
+                && first_write.is_some_and(|at| at + allowed::time_to_hand_over(&self.plan) <= now);
             check!(!(is_kept && is_busy), "hand-over", "{place}: the slow host still leads");
             check!(
                 leader_changes <= margins::MAX_LEADER_CHANGES,

@@ -87,6 +87,14 @@ pub(crate) mod allowed {
         }
     }
 
+    /// A slow leader may keep leading for this long after its first command. The fourth election
+    /// timeout is for the ticks that notice the slowness, and for the election.
+    ///
+    /// > host-guarantees.md: Transfers leadership after 3.
+    pub(crate) const fn time_to_hand_over(plan: &Plan) -> u64 {
+        4 * plan.timeout
+    }
+
     /// The time that the members get to catch up before an overload.
     ///
     /// > host-guarantees.md: A lagging member catches up only when it applies faster than commands
@@ -175,6 +183,17 @@ pub(crate) mod allowed {
     pub(crate) fn lacks_majority_with_space(sim: &Simulator, error: &Error) -> bool {
         error.kind == ErrorKind::NotAccepted
             && error.reason.contains("full")
+            && sim.corrupted_at + sim.plan.call_timeout() > sim.world.now
+    }
+
+    /// A corrupted connection can leave the leader without a majority for a moment.
+    ///
+    /// > host-guarantees.md: A leader that cannot commit turns forwarded commands back. If it
+    /// > recovers within the next round trip and takes a later command first, they fail with
+    /// > `NotAccepted` before their timeout.
+    pub(crate) fn is_overtaken_without_majority(sim: &Simulator, error: &Error) -> bool {
+        error.kind == ErrorKind::NotAccepted
+            && error.reason.contains("took a later one first")
             && sim.corrupted_at + sim.plan.call_timeout() > sim.world.now
     }
 
