@@ -15,12 +15,8 @@
  * reference.
  *
  *     raftcore_error error = RAFTCORE_ERROR_INIT;
- *     const uint64_t ids[] = {1, 2, 3};
- *     raftcore_conf_state founders = RAFTCORE_CONF_STATE_INIT;
- *     founders.voters.items = ids;
- *     founders.voters.count = 3;
  *     raftcore_storage *storage;
- *     if (raftcore_storage_open("data", NULL, &founders, &storage, &error) != RAFTCORE_OK)
+ *     if (raftcore_storage_open("data", NULL, NULL, &storage, &error) != RAFTCORE_OK)
  *         return fail(&error);
  *     raftcore_config config;
  *     raftcore_config_init(&config, sizeof config, NULL);
@@ -32,6 +28,11 @@
  *     raftcore_snapshot_destroy(stored);
  *     raftcore_node *node;
  *     if (raftcore_node_create(&config, storage, &node, &error) != RAFTCORE_OK)
+ *         return fail(&error);
+ *     uint64_t last;
+ *     if (raftcore_storage_last_index(storage, &last, &error) != RAFTCORE_OK) return fail(&error);
+ *     const raftcore_peer founders[] = {{.id = 1}, {.id = 2}, {.id = 3}};
+ *     if (last == 0 && raftcore_node_bootstrap(node, founders, 3, &error) != RAFTCORE_OK)
  *         return fail(&error);
  *     for (;;) {
  *         if (a_tick_has_passed()) raftcore_node_tick(node, NULL);
@@ -244,7 +245,7 @@ typedef int32_t raftcore_status;
 #define RAFTCORE_ERR_STORAGE_IN_USE (-309)
 /// The call requires a memory storage.
 #define RAFTCORE_ERR_NOT_MEMORY (-310)
-/// Bootstrapping requires an empty storage.
+/// Bootstrapping requires a storage without entries and without a snapshot.
 #define RAFTCORE_ERR_BOOTSTRAPPED (-311)
 /// The list of members for bootstrapping is empty or contains a duplicate.
 #define RAFTCORE_ERR_PEERS (-312)
@@ -1672,11 +1673,12 @@ raftcore_status raftcore_node_create(const raftcore_config *config,
 /// descriptor. No other call on the node may run during or after this one. node may be NULL.
 void raftcore_node_destroy(raftcore_node *node);
 
-/// Starts a new group on an empty storage. For each of the count members in peers, it appends one
-/// entry that is already committed in term 1. Every initial member must bootstrap with the same
-/// list. A member that joins later starts with an empty storage and is added by a membership
-/// change. Ids and contexts are copied. Fails with RAFTCORE_ERR_BOOTSTRAPPED when the storage is
-/// not empty, and with RAFTCORE_ERR_PEERS when the list is empty or names a member twice.
+/// Starts a new group on an empty log. For each of the count members in peers, it appends one entry
+/// that is already committed in term 1. Every initial member must bootstrap with the same list in
+/// the same order, whenever its last index is 0, even if it has stored a hard state. A member that
+/// joins later starts with an empty storage and is added by a membership change. Ids and contexts
+/// are copied. Fails with RAFTCORE_ERR_BOOTSTRAPPED when the storage has entries or a snapshot, and
+/// with RAFTCORE_ERR_PEERS when the list is empty or names a member twice.
 raftcore_status raftcore_node_bootstrap(raftcore_node *node,
                                         const raftcore_peer *peers,
                                         size_t count,
@@ -1879,9 +1881,10 @@ raftcore_status raftcore_node_apply_conf_change_entry(raftcore_node *node,
 /// As raftcore_node_apply_conf_change_entry, but takes a change that the application has decoded
 /// from the entry and may have altered. To reject only the part of the change that affects one
 /// member, set that part's node id to zero. Every member must alter the change in the same way.
-/// With asynchronous storage writes, prefer raftcore_node_apply_conf_change_entry: only the entry's
-/// index shows whether a newer snapshot already contains the change. Unless conf_state is NULL, it
-/// receives the new membership. The caller owns that membership and frees it with
+/// A change that a newer snapshot already contains is skipped. With asynchronous storage writes,
+/// the node recognises it by its contents, until the apply thread has responded. It applies a
+/// change that a later entry repeats. Unless conf_state is NULL, it receives the new membership, or
+/// NULL for a skipped change. The caller owns that membership and frees it with
 /// raftcore_conf_state_destroy.
 raftcore_status raftcore_node_apply_conf_change(raftcore_node *node,
                                                 const raftcore_conf_change *change,

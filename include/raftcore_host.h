@@ -225,7 +225,8 @@ typedef struct raftcore_state_machine {
     /// Replaces the whole state with the contents of a snapshot. It is not called when the member
     /// starts for the first time.
     raftcore_restore_fn restore;
-    /// Called exactly once with user_data, when the host no longer needs the state machine.
+    /// Called exactly once with user_data, when the host no longer needs the state machine, and
+    /// free_frozen has freed all of its copies.
     raftcore_finalizer_fn finalizer;
     /// Applies commands in batches, for languages in which a callback is expensive. If apply is
     /// also set, the host calls only apply_many.

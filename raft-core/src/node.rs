@@ -3,6 +3,7 @@
 //! in the other modules.
 
 mod backlog;
+mod overtaken;
 mod ready;
 mod recovery;
 mod restart;
@@ -31,6 +32,7 @@ use crate::snapshot::SnapshotStatus;
 use crate::state::{HardState, Peer, SoftState};
 use crate::status::{BasicStatus, Status};
 use crate::wire::{self, prior_membership};
+use ready::Outstanding;
 
 /// The maximum size of a proposed payload. Some protobuf libraries limit lengths to 31 bits.
 const MAX_PAYLOAD_BYTES: usize = (i32::MAX as usize) - (1 << 16);
@@ -67,8 +69,9 @@ pub struct Node<S: Storage> {
     /// With asynchronous storage writes: the number of storage responses that this node has created
     /// so far. Each response gets the next number.
     response_count: u64,
-    /// The sequence numbers of the storage responses that the application has not delivered yet.
-    awaited_responses: VecDeque<u64>,
+    /// The sequence numbers of the storage responses that the application has not delivered yet,
+    /// each with the membership changes that its work is to apply.
+    awaited_responses: VecDeque<(u64, overtaken::Changes)>,
     /// The last advanced Ready, whose buffers are reused.
     spare: Option<Ready>,
 }
@@ -84,28 +87,6 @@ enum ReadyState {
     Returned,
     /// The node has stopped.
     Faulted,
-}
-
-/// What the node remembers about the outstanding Ready: the writes to check and the state changes
-/// to make when the application calls `advance`.
-#[derive(Debug, Default)]
-struct Outstanding {
-    /// The term in which the Ready was created.
-    term: Term,
-    /// The last entry that must be in the storage before `advance`; index zero if the whole log was
-    /// already durable.
-    written: Position,
-    /// The snapshot that must be in the storage before `advance`.
-    snapshot: Option<Position>,
-    /// The number of bytes to subtract from the leader's `uncommitted_bytes` counter once this
-    /// Ready's committed entries are applied.
-    uncommitted_bytes: u64,
-    /// This node's messages to itself, such as its own vote. They are handled when the Ready is
-    /// advanced.
-    own_messages: Vec<Message>,
-    /// The Ready that the application passed to an `advance` call that failed. It is still
-    /// outstanding, and the next `ready` call returns it.
-    returned: Option<Ready>,
 }
 
 impl<S: Storage> Node<S> {
@@ -375,14 +356,18 @@ impl<S: Storage> Node<S> {
     /// Applying a change twice is harmless.
     ///
     /// The node ignores an outdated membership change, that is, one that a later snapshot already
-    /// contains. With asynchronous storage writes, this method may fail to detect that a change is
-    /// outdated. [`apply_conf_change_entry`](Self::apply_conf_change_entry) always detects it,
-    /// because it knows the entry's index.
+    /// contains. With asynchronous storage writes, it recognises such a change by its contents,
+    /// until the apply thread has responded. It applies a change that a later entry repeats.
+    /// [`apply_conf_change_entry`](Self::apply_conf_change_entry) is exact, because it knows the
+    /// entry's index.
     ///
     /// # Errors
     /// Fails only with [`Error::Faulted`]. An invalid change is not an error: it is skipped, and
     /// the result reports that.
     pub fn apply_conf_change(&mut self, change: &ConfChangeV2) -> Result<AppliedConfChange, Error> {
+        if self.is_overtaken(change) {
+            return self.call(|raft| Ok(raft.overtaken_conf_change()));
+        }
         self.call(|raft| Ok(raft.apply_conf_change(change, None)))
     }
 
@@ -611,30 +596,6 @@ impl<S: Storage> Node<S> {
         self.raft.core.messages_after_sync.shrink_to_fit();
         self.raft.core.read_states.shrink_to_fit();
         Some(buffers)
-    }
-
-    /// Steps the messages that this node has sent to itself. Then records that the outstanding
-    /// Ready's snapshot and entries are written, and that its committed entries are applied.
-    fn finish_outstanding(&mut self) -> Result<(), Error> {
-        if !self.outstanding.own_messages.is_empty() {
-            let own_messages = std::mem::take(&mut self.outstanding.own_messages);
-            own_messages.into_iter().try_for_each(|message| self.raft.step_own(message))?;
-        }
-        let outstanding = &mut self.outstanding;
-        if outstanding.written.index != Index::ZERO {
-            let written = std::mem::take(&mut outstanding.written);
-            self.raft.on_written(outstanding.term, written);
-        }
-        if let Some(snapshot) = outstanding.snapshot.take() {
-            self.raft.on_snapshot_written(snapshot.index);
-        }
-        // The application has now applied every entry that the node has handed to it, because no
-        // other Ready can be outstanding.
-        let applied = self.raft.core.log.applying();
-        if applied > self.raft.core.log.applied() {
-            self.raft.on_applied(applied, u64::MAX, outstanding.uncommitted_bytes);
-        }
-        Ok(())
     }
 
     /// This node's id.

@@ -113,7 +113,7 @@ impl<S: Storage> Raft<S> {
         self.applied_conf_change(Some(error))
     }
 
-    fn overtaken_conf_change(&self) -> AppliedConfChange {
+    pub(crate) fn overtaken_conf_change(&self) -> AppliedConfChange {
         AppliedConfChange { overtaken: true, ..self.applied_conf_change(None) }
     }
 

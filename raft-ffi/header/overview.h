@@ -15,12 +15,8 @@
  * reference.
  *
  *     raftcore_error error = RAFTCORE_ERROR_INIT;
- *     const uint64_t ids[] = {1, 2, 3};
- *     raftcore_conf_state founders = RAFTCORE_CONF_STATE_INIT;
- *     founders.voters.items = ids;
- *     founders.voters.count = 3;
  *     raftcore_storage *storage;
- *     if (raftcore_storage_open("data", NULL, &founders, &storage, &error) != RAFTCORE_OK)
+ *     if (raftcore_storage_open("data", NULL, NULL, &storage, &error) != RAFTCORE_OK)
  *         return fail(&error);
  *     raftcore_config config;
  *     raftcore_config_init(&config, sizeof config, NULL);
@@ -32,6 +28,11 @@
  *     raftcore_snapshot_destroy(stored);
  *     raftcore_node *node;
  *     if (raftcore_node_create(&config, storage, &node, &error) != RAFTCORE_OK)
+ *         return fail(&error);
+ *     uint64_t last;
+ *     if (raftcore_storage_last_index(storage, &last, &error) != RAFTCORE_OK) return fail(&error);
+ *     const raftcore_peer founders[] = {{.id = 1}, {.id = 2}, {.id = 3}};
+ *     if (last == 0 && raftcore_node_bootstrap(node, founders, 3, &error) != RAFTCORE_OK)
  *         return fail(&error);
  *     for (;;) {
  *         if (a_tick_has_passed()) raftcore_node_tick(node, NULL);

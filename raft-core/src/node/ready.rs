@@ -6,8 +6,31 @@ use crate::core::Core;
 use crate::error::{Error, Misuse, StorageError};
 use crate::ids::{Index, Position, Term};
 use crate::log::Storage;
+use crate::message::Message;
 use crate::pending::Pending;
-use crate::ready::ReadyContents;
+use crate::ready::{Ready, ReadyContents};
+
+/// What the node remembers about the outstanding Ready: the writes to check and the state changes
+/// to make when the application calls `advance`.
+#[derive(Debug, Default)]
+pub(super) struct Outstanding {
+    /// The term in which the Ready was created.
+    term: Term,
+    /// The last entry that must be in the storage before `advance`; index zero if the whole log was
+    /// already durable.
+    written: Position,
+    /// The snapshot that must be in the storage before `advance`.
+    snapshot: Option<Position>,
+    /// The number of bytes to subtract from the leader's `uncommitted_bytes` counter once this
+    /// Ready's committed entries are applied.
+    uncommitted_bytes: u64,
+    /// This node's messages to itself, such as its own vote. They are handled when the Ready is
+    /// advanced.
+    own_messages: Vec<Message>,
+    /// The Ready that the application passed to an `advance` call that failed. It is still
+    /// outstanding, and the next `ready` call returns it.
+    pub(super) returned: Option<Ready>,
+}
 
 impl<S: Storage> Node<S> {
     /// Whether a Ready would be non-empty, as far as is known without reading the storage.
@@ -102,6 +125,30 @@ impl<S: Storage> Node<S> {
         if let Some(snapshot) = &ready.snapshot {
             outstanding.snapshot = Some(snapshot.position);
         }
+    }
+
+    /// Steps the messages that this node has sent to itself. Then records that the outstanding
+    /// Ready's snapshot and entries are written, and that its committed entries are applied.
+    pub(super) fn finish_outstanding(&mut self) -> Result<(), Error> {
+        if !self.outstanding.own_messages.is_empty() {
+            let own_messages = std::mem::take(&mut self.outstanding.own_messages);
+            own_messages.into_iter().try_for_each(|message| self.raft.step_own(message))?;
+        }
+        let outstanding = &mut self.outstanding;
+        if outstanding.written.index != Index::ZERO {
+            let written = std::mem::take(&mut outstanding.written);
+            self.raft.on_written(outstanding.term, written);
+        }
+        if let Some(snapshot) = outstanding.snapshot.take() {
+            self.raft.on_snapshot_written(snapshot.index);
+        }
+        // The application has now applied every entry that the node has handed to it, because no
+        // other Ready can be outstanding.
+        let applied = self.raft.core.log.applying();
+        if applied > self.raft.core.log.applied() {
+            self.raft.on_applied(applied, u64::MAX, outstanding.uncommitted_bytes);
+        }
+        Ok(())
     }
 
     /// Checks that the storage contains the outstanding Ready's entries and snapshot.

@@ -16,7 +16,7 @@ impl<S: Storage> Node<S> {
         if !self.is_async() {
             return Err(Misuse::AsyncStorageWrites.into());
         }
-        let place = self.awaited_responses.binary_search(&response.number);
+        let place = self.awaited_responses.binary_search_by_key(&response.number, |it| it.0);
         let Some(place) = place.ok().filter(|_| response.node == self.id()) else {
             return Err(Misuse::UnknownStorageResponse.into());
         };
@@ -73,7 +73,11 @@ impl<S: Storage> Node<S> {
     /// accepts the response exactly once.
     fn attach(&mut self, kind: LocalKind) -> LocalResponse {
         self.response_count = self.response_count.saturating_add(1);
-        self.awaited_responses.push_back(self.response_count);
+        let changes = match &kind {
+            LocalKind::Applied { entries } => self.new_changes(entries),
+            _ => Box::default(),
+        };
+        self.awaited_responses.push_back((self.response_count, changes));
         LocalResponse { node: self.id(), number: self.response_count, kind }
     }
 }

@@ -3,13 +3,13 @@
 
 use raftcore::{
     ConfState, Config, Error, Index, LocalResponse, MemoryStorage, Misuse, Node, Reply, RoleKind,
-    SnapshotStatus, describe,
+    SnapshotStatus, Transition, describe,
 };
 
 use crate::oracle;
 use crate::support::{
-    Group, Member, accepted, append, at, fingerprint, heartbeat, id, install, snapshot,
-    stored_terms, text, texts, vote, voters,
+    Group, Member, accepted, append, append_one, at, change_v2, conf_entry, fingerprint, heartbeat,
+    id, install, many, snapshot, stored_terms, text, texts, vote, voters,
 };
 
 fn with_threads(config: &mut Config) {
@@ -575,4 +575,51 @@ fn leaders_self_acknowledgement_is_attached_to_the_storage_append() {
                     \"a\"] Responses:[\n  1->1 MsgAppResp Term:1 Log:0/2\n  AppendThread->1 \
                     MsgStorageAppendResp Term:1 Log:1/2\n]";
     assert_eq!(append_work(&leader), [expected]);
+}
+
+/// A member whose apply thread has yet to apply the changes `before`, a stored snapshot with the
+/// voters 1 to 4, and the changes `after`.
+fn overtaken(before: &[&str], after: &[&str]) -> Member {
+    let mut node = member(1, &[1, 2, 3]);
+    let commit = |node: &mut Member, first: u64, changes: &[&str]| {
+        for (index, text) in (first..).zip(changes) {
+            let entry = conf_entry(1, index, &many(Transition::Auto, text));
+            let previous = (u64::from(index > 1), index - 1);
+            node.step(append_one(2, 1, previous, entry, index)).unwrap();
+            node.drain();
+            node.run_append();
+            node.drain();
+        }
+    };
+    commit(&mut node, 1, before);
+    node.step(install(2, 1, 1, snapshot((1, 9), voters(&[1, 2, 3, 4])))).unwrap();
+    node.drain();
+    node.run_append();
+    commit(&mut node, 10, after);
+    node
+}
+
+fn is_skipped(node: &mut Member, text: &str) -> bool {
+    node.apply_conf_change(&change_v2(Transition::Auto, text)).unwrap().overtaken
+}
+
+#[test]
+fn a_decoded_change_that_a_stored_snapshot_has_overtaken_is_skipped() {
+    let mut node = overtaken(&["l4", "r2 r3"], &["v5"]);
+    // The last of these has a vetoed step.
+    for text in ["l4", "r2 r3", "r0 r3"] {
+        assert!(is_skipped(&mut node, text), "{text}");
+    }
+    assert_eq!(node.members(), "voters=(1 2 3 4)");
+    assert!(!is_skipped(&mut node, "v5"));
+    assert_eq!(node.members(), "voters=(1 2 3 4 5)");
+}
+
+#[test]
+fn a_decoded_change_is_applied_unless_only_an_overtaken_entry_has_it() {
+    assert!(!is_skipped(&mut overtaken(&["r2"], &["r2"]), "r2"));
+    assert!(!is_skipped(&mut overtaken(&["r2"], &[]), "r3"));
+    let mut answered = overtaken(&["r2"], &[]);
+    answered.run_apply();
+    assert!(!is_skipped(&mut answered, "r2"));
 }

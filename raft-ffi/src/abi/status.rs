@@ -71,7 +71,7 @@ pub const RAFTCORE_ERR_REENTRY: raftcore_status = -308;
 pub const RAFTCORE_ERR_STORAGE_IN_USE: raftcore_status = -309;
 /// The call requires a memory storage.
 pub const RAFTCORE_ERR_NOT_MEMORY: raftcore_status = -310;
-/// Bootstrapping requires an empty storage.
+/// Bootstrapping requires a storage without entries and without a snapshot.
 pub const RAFTCORE_ERR_BOOTSTRAPPED: raftcore_status = -311;
 /// The list of members for bootstrapping is empty or contains a duplicate.
 pub const RAFTCORE_ERR_PEERS: raftcore_status = -312;

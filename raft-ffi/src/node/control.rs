@@ -83,11 +83,12 @@ pub unsafe extern "C" fn raftcore_node_destroy(node: *mut raftcore_node) {
     });
 }
 
-/// Starts a new group on an empty storage. For each of the count members in peers, it appends one
-/// entry that is already committed in term 1. Every initial member must bootstrap with the same
-/// list. A member that joins later starts with an empty storage and is added by a membership
-/// change. Ids and contexts are copied. Fails with RAFTCORE_ERR_BOOTSTRAPPED when the storage is
-/// not empty, and with RAFTCORE_ERR_PEERS when the list is empty or names a member twice.
+/// Starts a new group on an empty log. For each of the count members in peers, it appends one entry
+/// that is already committed in term 1. Every initial member must bootstrap with the same list in
+/// the same order, whenever its last index is 0, even if it has stored a hard state. A member that
+/// joins later starts with an empty storage and is added by a membership change. Ids and contexts
+/// are copied. Fails with RAFTCORE_ERR_BOOTSTRAPPED when the storage has entries or a snapshot, and
+/// with RAFTCORE_ERR_PEERS when the list is empty or names a member twice.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_bootstrap(
     node: *mut raftcore_node,

@@ -281,9 +281,10 @@ fn give_applied(out: Out<*mut raftcore_conf_state>, applied: AppliedConfChange) 
 /// As raftcore_node_apply_conf_change_entry, but takes a change that the application has decoded
 /// from the entry and may have altered. To reject only the part of the change that affects one
 /// member, set that part's node id to zero. Every member must alter the change in the same way.
-/// With asynchronous storage writes, prefer raftcore_node_apply_conf_change_entry: only the entry's
-/// index shows whether a newer snapshot already contains the change. Unless conf_state is NULL, it
-/// receives the new membership. The caller owns that membership and frees it with
+/// A change that a newer snapshot already contains is skipped. With asynchronous storage writes,
+/// the node recognises it by its contents, until the apply thread has responded. It applies a
+/// change that a later entry repeats. Unless conf_state is NULL, it receives the new membership, or
+/// NULL for a skipped change. The caller owns that membership and frees it with
 /// raftcore_conf_state_destroy.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_apply_conf_change(

@@ -80,15 +80,27 @@ static void count_command(raftcore_storage *storage, const raftcore_entry *entry
 #define ms_to_next_tick() 0
 #define apply(entry) count_command(storage, entry)
 
-/* Creates the log with one voter. The code in loop.inc lists three voters, but that list is ignored
- * if a log already exists. */
+/* Founds a group with one voter. The code in loop.inc lists three founders, but does not bootstrap
+ * a log that has entries. */
 static void create_group_of_one(void)
 {
-    raftcore_conf_state founders = RAFTCORE_CONF_STATE_INIT;
-    founders.voters.items = &my_id;
-    founders.voters.count = 1;
     raftcore_storage *storage;
-    OK(raftcore_storage_open("data", NULL, &founders, &storage, &error));
+    uint64_t last;
+    OK(raftcore_storage_open("data", NULL, NULL, &storage, &error));
+    OK(raftcore_storage_last_index(storage, &last, &error));
+    if (last == 0) {
+        const raftcore_peer founder = {.id = my_id};
+        raftcore_config config;
+        raftcore_node *node;
+        const raftcore_ready *ready;
+        OK(raftcore_config_init(&config, sizeof config, &error));
+        config.id = my_id;
+        OK(raftcore_node_create(&config, storage, &node, &error));
+        OK(raftcore_node_bootstrap(node, &founder, 1, &error));
+        OK(raftcore_node_ready(node, &ready, &error));
+        OK(raftcore_node_persist(node, ready, &error));
+        raftcore_node_destroy(node);
+    }
     raftcore_storage_destroy(storage);
 }
 
