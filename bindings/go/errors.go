@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -92,12 +93,26 @@ type CodeError struct {
 	Text string
 	// The sentinel error that this error wraps, or nil.
 	is error
+	// The error that the application's own storage has returned, or nil.
+	cause error
 }
 
 func (e *CodeError) Error() string { return "raft: " + e.Text }
 
-// Unwrap returns the sentinel error that [errors.Is] matches, or nil.
-func (e *CodeError) Unwrap() error { return e.is }
+// Unwrap returns the sentinel error that [errors.Is] matches, or else the error of the
+// application's own [Storage], or nil.
+func (e *CodeError) Unwrap() error { return cmp.Or(e.is, e.cause) }
+
+// Is lets [errors.Is] find the error of the application's own [Storage] beside a sentinel error.
+func (e *CodeError) Is(target error) bool { return e.cause != nil && errors.Is(e.cause, target) }
+
+// withCause attaches the error of the application's own storage to the failure that it has caused.
+func withCause(err error, storage *capi.Storage) error {
+	if e, ok := err.(*CodeError); ok && (e.Code == capi.StatusStorage || e.is == ErrFaulted) {
+		e.cause = storage.LastFailure()
+	}
+	return err
+}
 
 // translate converts an error of the C library to an error of this package.
 func translate(err error) error {

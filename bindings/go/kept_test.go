@@ -214,3 +214,60 @@ func TestConcurrentCompactionIsSafe(t *testing.T) {
 		}
 	}
 }
+
+func TestAsyncNodeReadsThePayloadsThatASyncNodeHasKept(t *testing.T) {
+	storage := NewMemoryStorage()
+	must(t, storage.ApplySnapshot(snapshotAt(1, 1, 1)))
+	var applied, sent []string
+	payloads := func(list []string, entries []*pb.Entry) []string {
+		for _, e := range entries {
+			if e.GetType() == pb.EntryNormal && len(e.Data) > 0 {
+				list = append(list, string(e.Data))
+			}
+		}
+		return list
+	}
+	settle := func(rn *RawNode) {
+		for rn.HasReady() {
+			rd := rn.Ready()
+			must(t, rn.Err())
+			must(t, storage.Append(rd.Entries))
+			if !IsEmptyHardState(rd.HardState) {
+				must(t, storage.SetHardState(rd.HardState))
+			}
+			applied = payloads(applied, rd.CommittedEntries)
+			for _, m := range rd.Messages {
+				if m.GetType() == pb.MsgApp {
+					sent = payloads(sent, m.Entries)
+				}
+				for _, response := range m.Responses {
+					must(t, rn.Step(response))
+				}
+			}
+			if !rn.async {
+				rn.Advance(rd)
+			}
+		}
+	}
+	var want []string
+	for round, isAsync := range []bool{false, true, false, true} {
+		c := testConfig(1, storage)
+		c.AsyncStorageWrites = isAsync
+		rn, err := NewRawNode(c)
+		must(t, err)
+		applied, sent, want = nil, nil, append(want, fmt.Sprint("payload ", round))
+		must(t, rn.Campaign())
+		settle(rn)
+		must(t, rn.Propose([]byte(want[round])))
+		settle(rn)
+		// A learner that has only the snapshot gets all payloads.
+		rn.ApplyConfChange(addLearner(2))
+		must(t, rn.Step(&pb.Message{Type: pb.MsgAppResp.Enum(), From: ref(uint64(2)),
+			To: ref(uint64(1)), Term: rn.Status().Term, Index: ref(uint64(1))}))
+		settle(rn)
+		rn.Close()
+		if !slices.Equal(applied, want) || !slices.Contains(sent, want[0]) {
+			t.Fatalf("round %d has applied %q and sent %q", round, applied, sent)
+		}
+	}
+}

@@ -208,7 +208,7 @@ func (l *loop) serve() error {
 		}
 		if state.Faulted {
 			// The state does not have the cause, but the error of each call does.
-			return cmp.Or(translate(l.raw.node.Tick()), ErrFaulted)
+			return cmp.Or(withCause(translate(l.raw.node.Tick()), l.raw.storage), ErrFaulted)
 		}
 		if state.Leader != l.leader {
 			l.watchLeader(&state)
@@ -248,7 +248,7 @@ func (l *loop) withRetries(call func() error) error {
 	if err == nil {
 		l.warn(translate(last))
 	}
-	return translate(err)
+	return withCause(translate(err), l.raw.storage)
 }
 
 // warn logs an error that leaves the node able to work and that no caller receives, unless it

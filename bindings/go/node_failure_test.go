@@ -5,6 +5,7 @@ package raft
 import (
 	"bytes"
 	"errors"
+	"io/fs"
 	"log"
 	"strings"
 	"syscall"
@@ -210,4 +211,29 @@ func TestAdvanceWithAsyncStorageWritesWarnsOnceAndReturns(t *testing.T) {
 		n.wantLogged("Advance must not be called")
 		n.wantRunning()
 	})
+}
+
+func TestTheErrorOfAnOwnStorageMatchesErrorsIs(t *testing.T) {
+	full := &fs.PathError{Op: "read", Path: "log", Err: syscall.EIO}
+	check := func(what string, err error) {
+		t.Helper()
+		var found *fs.PathError
+		if !errors.Is(err, syscall.EIO) || !errors.As(err, &found) || found != full {
+			t.Errorf("%s: %v does not wrap %v", what, err, full)
+		}
+	}
+	storage := withCommitted(t, func() error { return full })
+	rn, err := NewRawNode(testConfig(1, storage))
+	must(t, err)
+	defer rn.Close()
+	rn.Ready()
+	check("RawNode.Err", rn.Err())
+	synctest.Test(t, func(t *testing.T) {
+		n := observe(t, testConfig(1, storage))
+		n.wantStopped(full.Error())
+		check("Diagnostics.Err", n.Node.(Diagnostics).Err())
+	})
+	storage.term = func(uint64) (uint64, error) { return 0, full }
+	_, err = NewRawNode(testConfig(1, storage))
+	check("NewRawNode", err)
 }

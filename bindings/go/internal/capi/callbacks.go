@@ -26,6 +26,8 @@ type callbacks struct {
 	// C memory that holds the result of the last storage callback. It must stay valid until the
 	// next callback.
 	memory unsafe.Pointer
+	// The error of the last callback, if it has failed. The library passes on only its text.
+	failure atomic.Pointer[error]
 }
 
 // callbackThread holds the id of the OS thread that is running a callback into Go, or zero. A
@@ -69,7 +71,10 @@ func callStorage(handle C.uint64_t, e *C.raftcore_error,
 			status = describe(e, fmt.Errorf("the storage panicked: %v", p))
 		}
 	}()
+	table.failure.Store(nil)
 	if err := act(table); err != nil {
+		cause := err // Only a failure allocates.
+		table.failure.Store(&cause)
 		return describe(e, err)
 	}
 	return C.RAFTCORE_OK

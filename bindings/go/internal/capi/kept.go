@@ -35,6 +35,10 @@ type kept struct {
 	words []uint64
 }
 
+// mayKeep reports whether new payloads may stay in Go memory. With asynchronous storage writes they
+// may not. Such a node only reads the payloads that an earlier node has kept in its storage.
+func (n *Node) mayKeep() bool { return n.entries.stable != nil && !n.async }
+
 // buffer returns a scratch slice of count numbers. The slice is valid until the next call of
 // buffer.
 func (k *kept) buffer(count int) []uint64 {
@@ -61,7 +65,7 @@ func hasKept(list *C.raftcore_entries) bool {
 // cannot be passed to C in this form; the caller must then encode the whole message.
 func (n *Node) headsOf(m *pb.Message) []uint64 {
 	count := len(m.Entries)
-	if n.entries.stable == nil || count == 0 || m.GetType() != pb.MsgApp ||
+	if !n.mayKeep() || count == 0 || m.GetType() != pb.MsgApp ||
 		!n.entries.log.fits(m.GetIndex()+1) {
 		return nil
 	}
@@ -84,7 +88,7 @@ const largeEntry = 128 << 10
 // largeAppend decodes a message if its first entry is large and could stay in Go memory. Otherwise
 // it returns nil.
 func (n *Node) largeAppend(data []byte) *pb.Message {
-	for rest := data; len(rest) >= largeEntry && n.entries.stable != nil; {
+	for rest := data; len(rest) >= largeEntry && n.mayKeep(); {
 		_, _, size := protowire.ConsumeField(rest)
 		if size >= 0 && rest[0] != keyEntries {
 			rest = rest[size:]
@@ -129,7 +133,7 @@ func (x *entryIndex) taken(entries []*pb.Entry) {
 // proposeKept proposes payloads that stay in Go memory: it passes only their lengths to C. It
 // returns false if that is not possible. The caller must then copy the payloads to C.
 func (n *Node) proposeKept(payloads [][]byte) (Proposed, bool, error) {
-	if n.entries.stable == nil || n.kept.elsewhere || len(payloads) == 0 {
+	if !n.mayKeep() || n.kept.elsewhere || len(payloads) == 0 {
 		return Proposed{}, false, nil
 	}
 	lengths := n.kept.buffer(len(payloads))

@@ -90,9 +90,7 @@ func NewNode(config Config, storage *Storage, logger LogFunc, level int32) (*Nod
 	}
 	node := &Node{ref: ref, box: box, inside: storage.inside, async: config.AsyncWrites,
 		durable: storage.durable}
-	if !node.async {
-		node.entries.stable = storage.kept
-	}
+	node.entries.stable = storage.kept
 	if node.inside == nil {
 		node.inside = new(callbackThread)
 	}

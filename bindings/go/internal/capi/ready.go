@@ -239,8 +239,7 @@ type entryIndex struct {
 	// overwrite entries in the C library without updating that field. While this flag is set,
 	// lookups compare each Go entry's term with the term that the library reports.
 	doubted bool
-	// The Go copy of the entries in the node's memory storage. It is nil if the node keeps no such
-	// copy, for example with asynchronous storage writes.
+	// The Go copy of the entries in the node's memory storage. It is nil for other storages.
 	stable *mirror
 	// Whether a lookup has failed to find an entry's payload in Go memory.
 	lost bool

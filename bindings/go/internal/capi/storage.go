@@ -20,6 +20,8 @@ type Storage struct {
 	// The thread that is currently running a method of this storage, if the storage is implemented
 	// in Go.
 	inside *callbackThread
+	// Set if the storage is implemented in Go.
+	callbacks *callbacks
 	// For a memory storage: the entries whose payloads stay in Go memory and are not copied to C.
 	kept *mirror
 	// Whether the storage is on disk, in a data folder.
@@ -55,7 +57,19 @@ func NewCallbacks(storage raft.Storage) (*Storage, error) {
 		handle.Delete()
 		return nil, err
 	}
-	return ownStorage(pointer, &table.inside), nil
+	s := ownStorage(pointer, &table.inside)
+	s.callbacks = table
+	return s, nil
+}
+
+// LastFailure returns the error of the last call of a storage that is written in Go, or nil.
+func (s *Storage) LastFailure() error {
+	if s.callbacks != nil {
+		if err := s.callbacks.failure.Load(); err != nil {
+			return *err
+		}
+	}
+	return nil
 }
 
 func ownStorage(pointer *C.raftcore_storage, inside *callbackThread) *Storage {
