@@ -22,7 +22,7 @@ const HEAVY_BATCH: usize = 16;
 
 pub(crate) struct Running {
     pub(crate) folder: PathBuf,
-    timeout: Duration,
+    pub(crate) timeout: Duration,
     /// The host's id and address, and the status of each group that the command applies to.
     pub(crate) status: Value,
 }

@@ -16,7 +16,7 @@ pub(crate) fn path(path: &Path) -> String {
 }
 
 /// A member's address, or a placeholder if the group does not know it.
-pub(crate) fn address(stored: &str) -> String {
+fn address(stored: &str) -> String {
     quoted(if stored.is_empty() { "ADDRESS" } else { stored })
 }
 

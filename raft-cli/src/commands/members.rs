@@ -1,15 +1,23 @@
 //! The commands `members` and `leader`.
 
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
 use raftcore_host::control::Call;
 use serde_json::{Value, json};
 
 use super::status::{member_table, state};
 use crate::arguments::Arguments;
-use crate::failure::{Failure, Result};
+use crate::failure::{Code, Failure, Result};
 use crate::output::{Output, cell, items, named};
-use crate::running::Running;
+use crate::running::{Results, Running};
 use crate::target::Target;
 use crate::terminal::{confirm, tell};
+
+/// How the host's error begins if an added host refuses.
+const NOT_ACCEPTED: &str = "not accepted: ";
+/// The time after a refusal until the tool asks again.
+const PAUSE: Duration = Duration::from_millis(250);
 
 pub(crate) fn list(arguments: &Arguments<'_>) -> Result<Output> {
     let running = Target::running(arguments)?;
@@ -40,7 +48,7 @@ fn groups_with(running: &Running, arguments: &Arguments<'_>, hosts: &[u64]) -> R
 pub(crate) fn add(arguments: &Arguments<'_>) -> Result<Output> {
     let host: u64 = arguments.value("HOST");
     let address: String = arguments.value("ADDRESS");
-    let running = Target::running(arguments)?;
+    let mut running = Target::running(arguments)?;
     let groups = running.ids()?;
     let new = running.ids_where(|group| !has_member(group, host));
     // Without `--group`, the host is added to all groups. If it is already in some groups but not
@@ -63,8 +71,34 @@ pub(crate) fn add(arguments: &Arguments<'_>) -> Result<Output> {
         return Ok(added.report(None, &was_added));
     }
     tell(&format!("{was_added} {}.", named("group", &groups)));
-    let waited = running.call("waiting for the host", &Call::WaitUntilAt(host, address), &groups);
+    let waited = wait_for_role(&mut running, &Call::WaitUntilAt(host, address), &groups);
     Ok(waited.report(None, &format!("Host {host} is a {role} in")))
+}
+
+/// Waits for an added host. A refusal is shown at once, but does not end the wait: the host may be
+/// about to restart, or its address may lead to another machine for a while.
+fn wait_for_role(running: &mut Running, call: &Call, groups: &[u64]) -> Results {
+    let began = Instant::now();
+    let timeout = running.timeout;
+    let mut shown = BTreeSet::new();
+    loop {
+        let mut results = running.call("waiting for the host", call, groups);
+        let first = results.failed.first().map(|(_, failure)| &failure.message);
+        let refusal = first.and_then(|message| message.strip_prefix(NOT_ACCEPTED));
+        running.timeout = timeout.saturating_sub(began.elapsed() + PAUSE);
+        let Some(refusal) = refusal.filter(|_| running.timeout >= PAUSE) else {
+            // The host stays added, and may still get its role.
+            for (_, failure) in &mut results.failed {
+                let message = failure.message.replacen(NOT_ACCEPTED, "the outcome is unknown: ", 1);
+                *failure = Failure::new(Code::Unknown, message);
+            }
+            return results;
+        };
+        if shown.insert(refusal.to_owned()) {
+            tell(&format!("Still waiting, despite this refusal: {refusal}"));
+        }
+        std::thread::sleep(PAUSE);
+    }
 }
 
 pub(crate) fn remove(arguments: &Arguments<'_>) -> Result<Output> {

@@ -15,9 +15,9 @@ use crate::arguments::Arguments;
 use crate::contents::{self, Contents, Fingerprint};
 use crate::failure::{Failure, Result};
 use crate::folder::check_unused;
-use crate::output::{Output, named};
+use crate::output::{Output, all_named, named};
 use crate::terminal::{Progress, confirm, tell};
-use crate::{files, shell, system};
+use crate::{files, system};
 
 /// The hosts of a group, each with whether it is a permanent learner.
 type Hosts = BTreeMap<u64, bool>;
@@ -44,7 +44,9 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
     }
     let host = arguments.value("id");
     let members = arguments.values("member");
-    check_old_members(&inputs, &from, &members, &chosen)?;
+    if chosen.is_empty() {
+        check_old_members(&inputs)?;
+    }
     check_restored_members(host, &members).map_err(|error| Failure::usage(error.reason))?;
     let folder = arguments.folder();
     check_unused(&folder)?;
@@ -76,55 +78,37 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
     Ok(Output::new(json!({ "groups": groups.collect::<Value>() }))
         .line(format!("Restored {}.", named("group", &ids)))
         .line(format!(
-            "Start host {host} on this folder. Start the other hosts without these groups in \
-             their folders."
+            "Start host {host} on this folder. Its program must open these groups, or the other \
+             hosts found them again, empty."
         ))
         .line(
-            "If another host's folder also has other groups, keep it, and delete only the \
-             restored groups from that folder.",
+            "Restore these groups on no other host. The other hosts join by themselves, on \
+             folders that do not have these groups.",
         ))
 }
 
-/// A group that its restored host does not open is founded again on the other hosts, empty. If the
-/// groups' old members suggest that, prints where to restore which. Fails if they had different
-/// members, and none were chosen.
-fn check_old_members(
-    inputs: &[Input],
-    from: &Path,
-    new: &[(u64, String)],
-    chosen: &[u64],
-) -> Result<()> {
+/// Fails if the groups had different members, and lists those. A group that its restored host does
+/// not open is founded again on the other hosts, empty, so the operator must choose.
+fn check_old_members(inputs: &[Input]) -> Result<()> {
     let mut kinds: BTreeMap<Hosts, Vec<u64>> = BTreeMap::new();
     for (group, hosts) in inputs.iter().filter_map(Input::members) {
         kinds.entry(hosts).or_default().push(group);
     }
-    let new: BTreeMap<u64, String> = new.iter().cloned().collect();
-    let must_choose = chosen.is_empty() && kinds.len() > 1;
-    let address = |host| new.get(&host).map_or("", String::as_str);
+    if kinds.len() <= 1 {
+        return Ok(());
+    }
+    let describe = |(host, is_learner): (&u64, &bool)| {
+        format!("{host}{}", if *is_learner { " (learner)" } else { "" })
+    };
     for (hosts, groups) in &kinds {
-        let (learners, voters): (Vec<u64>, Vec<u64>) = hosts.keys().partition(|it| hosts[it]);
-        let is_elsewhere = new.keys().position(|it| hosts.contains_key(it)) > Some(0);
-        let Some(first) = voters.first().filter(|_| must_choose || is_elsewhere) else { continue };
-        let member = |host: &u64| format!(" --member {host}={}", shell::address(address(*host)));
-        let members: String = voters.iter().map(member).collect();
-        let from = shell::path(from);
-        let chosen = shell::groups(groups);
-        tell(&format!(
-            "Warning: restore {} on a host that opens it, or it is founded again, empty.",
-            named("group", groups)
-        ));
-        tell(&format!(
-            "On host {first}: `raftcore restore FOLDER --from {from} --id {first}{members}{chosen}`"
-        ));
-        for host in learners {
-            let add = shell::add(Path::new("FOLDER"), (host, address(host)), true, &chosen);
-            tell(&format!("On host {first}, when it runs: `{add}`"));
-        }
+        let hosts: Vec<String> = hosts.iter().map(describe).collect();
+        tell(&format!("{}: {}.", all_named("Group", groups), all_named("host", &hosts)));
     }
-    if must_choose {
-        return Err(Failure::usage("the groups had different members: choose them with --group"));
-    }
-    Ok(())
+    tell("An old snapshot may name hosts that were replaced long ago.");
+    Err(Failure::usage(
+        "the groups had different members: choose with --group those that this host opens. Naming \
+         all groups restores them all here. Restore each group on only one host",
+    ))
 }
 
 fn open(from: &Path, chosen: &[u64]) -> Result<Vec<Input>> {

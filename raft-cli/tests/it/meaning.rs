@@ -70,9 +70,8 @@ fn adding_fails_while_another_machine_is_the_member() {
     for line in [&add, &format!("members replace 1 3 3 {address}")] {
         let ran = site.until_it(line, |ran| ran.code == 0 || ran.errors.contains("not the member"));
         ran.says("stop the machine that is the member");
+        assert_eq!(ran.code, 4);
     }
-    let own = site.until_it("members add 2 2 127.0.0.1:9 --wait", |it| it.code < 2);
-    own.says("host 2 runs at");
 
     drop(old);
     site.until(&add);
@@ -80,7 +79,29 @@ fn adding_fails_while_another_machine_is_the_member() {
 }
 
 #[test]
-fn adding_fails_as_soon_as_the_host_refuses() {
+fn a_host_can_be_added_on_itself_by_its_name() {
+    let site = Site::started(1);
+    let name = site.address(1).replace("127.0.0.1", "localhost");
+    site.expect(0, &format!("members add 1 1 {name} --wait"));
+}
+
+#[test]
+fn adding_waits_while_the_host_refuses() {
+    let mut site = Site::started(1);
+    site.join(2);
+    site.until("members remove 1 2 --yes");
+    site.until_it("alive 2", |ran| ran.code == 1);
+    let mut command = site.command(&format!("members add 1 2 {} --wait", site.address(2)));
+    let mut tool = command.stderr(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(tool.stderr.take().unwrap()).lines();
+    assert!(lines.any(|line| line.unwrap().contains("must be restarted")));
+    site.group(2, 1).close().unwrap();
+    let _group = site.hosts[&2].0.group(1, Box::<Text>::default()).unwrap();
+    assert!(tool.wait().unwrap().success());
+}
+
+#[test]
+fn adding_ends_with_an_unknown_outcome_if_the_host_keeps_refusing() {
     let mut site = Site::started(1);
     site.join(2);
     site.until("leader transfer 1 1");
@@ -94,10 +115,10 @@ fn adding_fails_as_soon_as_the_host_refuses() {
     for (host, machine, cause) in
         [(3, 3, "another cluster"), (6, 4, "belongs to host 4"), (5, 5, "must be restarted")]
     {
-        let add = format!("members add 2 {host} {} --wait --timeout 100", site.address(machine));
-        let ran = site.expect(1, &add);
+        let add = format!("members add 2 {host} {} --wait --timeout 3", site.address(machine));
+        let ran = site.until_it(&add, |ran| ran.errors.contains(cause));
         ran.says(&format!("Host {host} was added to group 1."));
-        ran.says(cause);
+        assert!(ran.code == 4 && !ran.errors.contains("not accepted"));
     }
 }
 

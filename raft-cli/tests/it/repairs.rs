@@ -197,3 +197,16 @@ fn the_status_of_a_group_without_a_quorum_advises_a_recovery() {
     status.says("survivors among hosts 1, 2");
     status.says("raftcore recover continue FOLDER REPORTS --group 1");
 }
+
+#[test]
+fn a_recovery_says_that_it_makes_a_learner_a_voter() {
+    let mut site = Site::started(1);
+    site.join(2);
+    site.start(3);
+    site.until(&format!("members add 1 3 {} --learner --wait", site.address(3)));
+    site.write(3, 1, "a");
+    [3, 2, 1].into_iter().for_each(|host| site.stop(host));
+    assert!(!site.expect(5, "recover continue 2").errors.contains("learner"));
+    site.expect(5, "recover continue 3").says("was a learner, and becomes a voter");
+    site.expect(0, "recover continue 3 --yes").says("was a learner, and becomes a voter");
+}

@@ -188,3 +188,27 @@ fn a_tilde_means_the_home_folder_in_every_path() {
     assert_eq!(site.expect(0, "log list new --json").each("group"), [1, 2, 3]);
     site.expect(2, "status ~nobody/data").says("~user");
 }
+
+#[test]
+fn restore_lists_different_old_members_and_advises_no_second_restore() {
+    let mut site = Site::started(2);
+    site.start(2);
+    site.until(&format!("members add 1 2 {} --learner --wait -g 2", site.address(2)));
+    site.until("backup 1 --to-folder all");
+    let refused = site.expect(2, &format!("restore new --from all {NEW} --yes"));
+    refused.says("Group 1: host 1.\nGroup 2: hosts 1, 2 (learner).");
+    refused.says("Naming all groups restores them all");
+    let new = "--id 1 --member 1=127.0.0.1:1 --member 2=127.0.0.1:2";
+    let restored = site.expect(0, &format!("restore new --from all {new} --yes -g 1,2"));
+    restored.says("Restored groups 1, 2.");
+
+    // Host 2 was a member of this backup's group, and the restored host 1 was not.
+    site.until(&format!("members add 1 2 {} --wait -g 2", site.address(2)));
+    site.until("members remove 2 1 -g 2 --yes");
+    site.until("backup 2 --to without-1 -g 2");
+    let moved = site.expect(0, &format!("restore other --from without-1 {new} --yes"));
+    for ran in [refused, restored, moved] {
+        let text = ran.text() + &ran.errors;
+        assert!(!text.contains("raftcore restore") && !text.contains("delete"), "{text}");
+    }
+}

@@ -208,8 +208,9 @@ impl Group {
         self.start(kind, converting(callback, drop));
     }
 
-    /// Waits until the machine at `address` is the member on `host`, and has its role. Fails as
-    /// soon as that machine refuses. With `is_patient`, a refused connection does not count.
+    /// Waits until the machine at `address` is the member on `host`, and has its role and the
+    /// state. Fails as soon as that machine refuses. With `is_patient`, a refused connection does
+    /// not count.
     pub(crate) fn wait_until_at(
         &self,
         host: u64,
@@ -222,9 +223,9 @@ impl Group {
     }
 
     /// Replaces the member `old` with the host `new`: adds `new` in the role of `old`, waits until
-    /// the machine at `address` has that role, and removes `old`. If `new` takes over the address
-    /// of `old`, the removal comes first. `old` and `new` may be the same host, if its disk was
-    /// lost. The timeout covers all steps, so allow time for transferring a large state.
+    /// the machine at `address` has that role and the state, and removes `old`. If `new` takes over
+    /// the address of `old`, the removal comes first. `old` and `new` may be the same host, if its
+    /// disk was lost. The timeout covers all steps, so allow time for transferring a large state.
     ///
     /// # Errors
     /// Fails with the same errors as [`add_member`](Self::add_member) and

@@ -65,7 +65,7 @@ pub(crate) struct Stored {
 
 impl Disk {
     /// Checks that this host may use the data folder, and records this start of the host in the
-    /// folder. A rejected folder is not modified.
+    /// folder. A rejected folder is not modified, except to note that its name was refused.
     pub(crate) fn open(
         folder: Folder,
         options: &Options,
@@ -74,7 +74,8 @@ impl Disk {
     ) -> Result<(Self, Stored), Failure> {
         let host = HostId(options.id);
         let (records, _) = open_group(&folder, HOST_GROUP)?;
-        let HostRecords { owner, own, refusal, unnamed_at, others } = HostRecords::read(&records)?;
+        let HostRecords { owner, own, refusal, unnamed_at, was_name_refused, others } =
+            HostRecords::read(&records)?;
         let id = FolderId(folder.identity());
         let mut identities = BTreeMap::new();
         let mut founder = None;
@@ -106,8 +107,14 @@ impl Disk {
         if options.cluster.is_some() {
             let is_new = |given: &&str| unnamed_at.iter().all(|old| old != given);
             if !unnamed_at.is_empty() && !others.is_empty() && addresses.iter().all(is_new) {
+                HostRecords::write_name_refused(&records)?;
+                folder.sync()?;
                 return Err(Failure::NamedCopy);
             }
+        }
+        // An operator who starts without a name after that refusal says that this is no copy. The
+        // next start may then have the name, even if the addresses change at each start.
+        if options.cluster.is_some() || was_name_refused {
             addresses.clear();
         }
         if unnamed_at != addresses {

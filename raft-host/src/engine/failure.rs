@@ -124,8 +124,8 @@ impl fmt::Display for Failure {
             Self::OldCopy(reason) => f.write_str(reason),
             Self::NamedCopy => f.write_str(
                 "this folder last ran without a `cluster` name, at other addresses. A copy would \
-                 stop the original hosts: restore a backup instead. If the cluster has moved, \
-                 name it in a later start",
+                 stop the original hosts: restore a backup instead. If this is no copy, start \
+                 the host once without the name, and then with it",
             ),
             Self::RestoreInterrupted => f.write_str(
                 "the restore of a backup into this folder was interrupted: stop the host, and \

@@ -72,7 +72,8 @@ pub trait StateMachine: Send {
 
     /// Returns a point-in-time copy of the state, which is written as a snapshot while commands
     /// continue to be applied. The copy must write the same bytes as [`save`](Self::save) would.
-    /// The default returns `None`, which means that no cheap copy is available.
+    /// The default returns `None`, which means that no cheap copy is available. The state machine
+    /// is not dropped before its copies have been written or dropped.
     fn freeze(&self) -> Option<Frozen> {
         None
     }

@@ -113,3 +113,27 @@ fn a_group_created_a_second_time_by_mistake_does_not_mix_with_the_original() {
     cluster.write(2, "b");
     assert_eq!((cluster.list(1), cluster.list(3)), ("second".to_owned(), "a b".to_owned()));
 }
+
+#[test]
+fn a_host_whose_address_changes_at_each_start_gets_its_name_as_the_error_advises() {
+    let mut cluster = Cluster::founded(&[1]);
+    cluster.start_new(2);
+    cluster.add(1, 2);
+    let mut start = |name: Option<&str>| {
+        cluster.stop(2);
+        cluster.add_address(2);
+        let mut options = cluster.options(2);
+        options.members.clear();
+        options.cluster = name.map(str::to_owned);
+        Host::open(cluster.path(2), &options).map(drop)
+    };
+    for _ in 0..2 {
+        start(None).unwrap();
+    }
+    for _ in 0..2 {
+        let refusal = start(Some("named")).unwrap_err();
+        assert!(refusal.reason.contains("once without the name, and then with it"), "{refusal}");
+    }
+    start(None).unwrap();
+    start(Some("named")).unwrap();
+}

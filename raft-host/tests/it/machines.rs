@@ -1,11 +1,13 @@
 //! State machines and event callbacks that fail outside of `apply`.
 
 use std::io::{self, Read, Write};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use raftcore_host::{ApplyError, At, ErrorKind, Frozen, Host, StateMachine};
 
+use crate::operator::for_each_case;
 use crate::support::{Cluster, List, wait_for};
 
 /// A state machine that applies commands, and fails in every other method.
@@ -142,4 +144,58 @@ fn callers_get_no_result_if_the_state_machine_returns_more_results_than_commands
     let host = Host::open(cluster.path(1), &cluster.options(1)).unwrap();
     let error = host.group(1, Box::new(Miscounting)).unwrap().propose("a").unwrap_err();
     assert_eq!(error.kind, ErrorKind::OutcomeUnknown, "{error}");
+}
+
+/// Records when its frozen copy is written and dropped, and when it is dropped itself.
+struct Database(Recorder);
+
+struct Recorder {
+    steps: Arc<Mutex<Vec<&'static str>>>,
+    last_step: &'static str,
+}
+
+impl Drop for Recorder {
+    fn drop(&mut self) {
+        self.steps.lock().unwrap().push(self.last_step);
+    }
+}
+
+impl StateMachine for Database {
+    fn apply(&mut self, _: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+        Ok(Vec::new())
+    }
+    fn save(&self, _: &mut dyn Write) -> io::Result<()> {
+        Ok(())
+    }
+    fn restore(&mut self, _: &mut dyn Read) -> io::Result<()> {
+        Ok(())
+    }
+    fn freeze(&self) -> Option<Frozen> {
+        let copy = Recorder { steps: Arc::clone(&self.0.steps), last_step: "copy dropped" };
+        Some(Box::new(move |_| {
+            copy.steps.lock().unwrap().push("writing");
+            std::thread::sleep(Duration::from_secs(1));
+            drop(copy);
+            Ok(())
+        }))
+    }
+}
+
+#[test]
+fn a_state_machine_outlives_its_frozen_copy() {
+    let cases = [(false, false), (false, true), (true, false), (true, true)];
+    for_each_case(cases, |(closes_host, single_thread)| {
+        let cluster = Cluster::new(&[1]);
+        let mut options = cluster.options(1);
+        options.single_thread = single_thread;
+        let host = Host::open(cluster.path(1), &options).unwrap();
+        let steps = Arc::default();
+        let machine = Database(Recorder { steps: Arc::clone(&steps), last_step: "dropped" });
+        let group = host.group(1, Box::new(machine)).unwrap();
+        group.propose("a").unwrap();
+        let _snapshot = group.snapshot_async();
+        wait_for("the copy", || !steps.lock().unwrap().is_empty());
+        if closes_host { host.try_close() } else { group.close() }.unwrap();
+        assert_eq!(*steps.lock().unwrap(), ["writing", "copy dropped", "dropped"]);
+    });
 }

@@ -1,5 +1,6 @@
 //! `replace_member` and `wait_until_voter`.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use raftcore_host::ErrorKind;
@@ -113,5 +114,22 @@ fn replace_member_called_on_a_lagging_host_still_removes_the_old_member() {
         }
         cluster.write(2, "b");
         assert_eq!(cluster.voters(2), [1, 2, 3, 5]);
+    });
+}
+
+#[test]
+fn a_replaced_learner_stays_until_the_new_one_has_the_state() {
+    for_each_case([1, 2], |caller| {
+        let mut cluster = Cluster::founded(&[1]);
+        [2, 3].into_iter().for_each(|host| cluster.start_new(host));
+        cluster.group(1).add_learner(2, &cluster.addresses[&2]).unwrap();
+        cluster.write(2, "hang 3");
+        let replaced = cluster.group(caller).replace_member_async(2, 3, &cluster.addresses[&3]);
+        wait_for("the new learner to join", || cluster.group(3).status().member > 0);
+        std::thread::sleep(Duration::from_secs(2));
+        assert!(cluster.member(1, 2).is_some());
+        cluster.is_released.store(true, Ordering::Relaxed);
+        replaced.wait().unwrap();
+        assert_eq!(cluster.list(3), "a hang 3");
     });
 }

@@ -124,12 +124,13 @@ class Advice(Ledger):
         restore = ("restore", self.data(1), "--from", backups, "--id", 1, *members, "--yes")
         refusal = self.execute("raftcore", *restore)
         self.assertEqual((refusal.returncode, self.data(1).exists()), (USAGE, False))
-        steps = re.findall(r"On host (\d)(, when it runs)?: `(.*)`", refusal.stderr)
-        for host, _, command in (step for step in steps if not step[1]):
-            self.follow(command, int(host))
+        listed = re.findall(r"Group (\d): hosts (.*)\.", refusal.stderr)
+        self.assertEqual(listed, [("1", "1, 2, 3"), ("2", "1, 2 (learner), 4, 5")])
+        for group, voters in VOTERS.items():
+            own = [f"--member={it}={self.addresses[it]}" for it in voters]
+            self.tool(*restore[:6], *own, "--group", group, "--yes")
         self.open(*reversed(HOSTS))
-        for host, _, command in (step for step in steps if step[1]):
-            self.follow(command, int(host))
+        self.follow(f"raftcore members add FOLDER 2 {self.addresses[2]} -g 2 --learner", 1)
         self.assert_as_before()
 
     def test_a_set_is_restored_group_by_group(self) -> None:

@@ -20,6 +20,7 @@ const OWN_INCARNATION: u64 = 0;
 const OWN_ID: u64 = 1 << 63;
 const REFUSAL: u64 = OWN_ID + 1;
 const UNNAMED_AT: u64 = OWN_ID + 2;
+const NAME_REFUSED: u64 = OWN_ID + 3;
 pub(super) const UNFINISHED_RECOVERY: u64 = OWN_ID + 20;
 pub(super) const LAST_RECOVERY: u64 = OWN_ID + 21;
 
@@ -83,6 +84,8 @@ pub(crate) struct HostRecords {
     pub(crate) refusal: Option<String>,
     /// The addresses in the options at the last start, if the cluster had no name then.
     pub(crate) unnamed_at: Vec<String>,
+    /// Whether a start was refused because it had a first name and only new addresses.
+    pub(crate) was_name_refused: bool,
     /// For each other host: the latest known `Incarnation` (run of its process) on each data folder
     /// that the host has used. The most recently seen incarnation comes first.
     pub(crate) others: BTreeMap<HostId, Vec<Incarnation>>,
@@ -98,6 +101,7 @@ impl HostRecords {
                 OWN_ID => records.owner = from.u64().map(HostId),
                 REFUSAL => records.refusal = from.text(),
                 UNNAMED_AT => records.unnamed_at = std::iter::from_fn(|| from.text()).collect(),
+                NAME_REFUSED => records.was_name_refused = true,
                 host if HostId(host).is_valid() => {
                     let known = std::iter::from_fn(|| Incarnation::take(&mut from));
                     records.others.insert(HostId(host), known.collect());
@@ -130,6 +134,10 @@ impl HostRecords {
         let mut record = Vec::new();
         all.iter().for_each(|address| record.put_bytes(address.as_bytes()));
         storage.write_records(&[(UNNAMED_AT, &record)])
+    }
+
+    pub(crate) fn write_name_refused(storage: &GroupStorage) -> Result<(), Error> {
+        storage.write_records(&[(NAME_REFUSED, &[1])])
     }
 
     pub(crate) fn write_refusal(storage: &GroupStorage, reason: &str) -> Result<(), Error> {

@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use raftcore::Index;
+
 use super::Engine;
 use crate::engine::backups::source::{BackupSlot, Source};
 use crate::engine::commands::Calls;
@@ -17,8 +19,7 @@ use crate::engine::ids::{CallId, Caller, GroupId, HostId};
 use crate::engine::machine::read::{Query, Reader};
 use crate::engine::rules::inquiries::Purpose;
 use crate::engine::rules::replies::Confirmation;
-use crate::engine::rules::waits::{STOP_IT, Until, Wait};
-use crate::types::address::Address;
+use crate::engine::rules::waits::{Until, Wait};
 use crate::types::error::{Error, number_answer};
 use crate::types::state_machine::StateMachine;
 
@@ -271,12 +272,9 @@ impl Engine {
         if host != context.host() {
             at = Some(context.peers.directory.ask_who_is_at(host, address));
             context.have_members_changed = true;
-        } else if let Some(own) = &context.settings.address
-            && !Address::are_same(own, address)
-        {
-            return Err(Error::not_accepted(format!("host {host} runs at {own}: {STOP_IT}")));
         }
-        self.wait(call, Until::HasRole { host, at, is_patient })
+        let wanted = Confirmation { applied: Index::ZERO, asked: context.now() };
+        self.wait(call, Until::HasRole { host, at, is_patient, wanted })
     }
 
     fn wait(

@@ -217,7 +217,7 @@ impl Application {
         index: Index,
         whole: &mut Machine,
     ) -> Result<Answer, Failure> {
-        let machine = &mut *whole.program;
+        let machine = &mut **whole.program;
         Ok(match command {
             // Plain commands (those without a session or request id) are normally applied in
             // batches, not by this function. Only a plain command that must be skipped reaches this

@@ -5,6 +5,7 @@
 pub(crate) mod apply;
 mod digest;
 pub(crate) mod notes;
+mod program;
 pub(crate) mod read;
 
 use std::io::Write;
@@ -17,10 +18,11 @@ use super::failure::{Failure, guarded};
 use super::formats::Version;
 use crate::types::state_machine::{Frozen, RAN_DEFAULT, StateMachine};
 use apply::Application;
+use program::Program;
 use read::ReadBatch;
 
 pub(crate) struct Machine {
-    program: Box<dyn StateMachine>,
+    program: Box<Program>,
     /// The format version and state machine version that were last passed to the state machine.
     versions: Versions,
     /// The result of the state machine's `machine_version` method, once it has been called.
@@ -170,7 +172,7 @@ impl Task {
 impl Machine {
     pub(crate) fn new(program: Box<dyn StateMachine>) -> Self {
         Self {
-            program,
+            program: Box::new(Program::new(program)),
             versions: Versions::FIRST,
             supported: 1,
             deadline: None,
@@ -251,20 +253,20 @@ impl Machine {
                 Output::Restored
             }
             Task::Read(batch) => {
-                batch.run(&*self.program);
+                batch.run(&**self.program);
                 return Ok(Output::Read);
             }
             Task::Persist { mark, freezes } => {
                 let is_durable = self.persist(&mark)?;
                 return Ok(if freezes {
-                    Output::Frozen { is_durable, copy: self.program.freeze() }
+                    Output::Frozen { is_durable, copy: self.program.frozen_copy() }
                 } else {
                     Output::Persisted { is_durable }
                 });
             }
             Task::Digest { mark } => {
                 let is_durable = self.persist(&mark)?;
-                let digest = guarded(|| digest::of(&*self.program)).and_then(|made| Ok(made?));
+                let digest = guarded(|| digest::of(&**self.program)).and_then(|made| Ok(made?));
                 return Ok(Output::Digested { is_durable, digest: Box::new(digest) });
             }
             Task::Save(save) => return Ok(Output::Saved(save.write(|out| self.program.save(out)))),

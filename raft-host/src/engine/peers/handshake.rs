@@ -155,8 +155,8 @@ impl fmt::Display for Refusal {
             Self::GroupIdentity { hosts: [a, b], group } => write!(
                 f,
                 "host {b} belongs to another cluster than host {a}: their group {group} was \
-                 founded or recovered separately. {OTHER_CLUSTER}. If the folder has other groups, \
-                 keep it, and delete only this group"
+                 founded or recovered separately. {OTHER_CLUSTER}. The folder's other groups \
+                 then lose this member too: move it only if they keep a majority"
             ),
             Self::OldCopy(host) => write!(
                 f,

@@ -1,9 +1,9 @@
 //! The replies of the other members to a question, which the asker repeats on each tick.
 //!
 //! There are two questions. An `Inquiry` frame asks for a member's `Report`: see `inquiries`. An
-//! `AppliedQuery` frame asks how far a voter has applied the log, and the reply is a
-//! `Confirmation`. `wait_until_safe_to_stop` asks that, and so does a leader that chooses a
-//! successor among hosts that send no health reports.
+//! `AppliedQuery` frame asks how far a member has applied the log, and the reply is a
+//! `Confirmation`. `wait_until_safe_to_stop` and the wait for a learner ask that, and so does a
+//! leader that chooses a successor among hosts that send no health reports.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -29,8 +29,8 @@ impl<T> Replies<T> {
     }
 }
 
-/// A voter's applied index, and when this member asked for it. Only a voter that keeps up with the
-/// log replies.
+/// A member's applied index, and when this member asked for it. Only a member that keeps up with
+/// the log replies.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Confirmation {
     pub(crate) applied: Index,

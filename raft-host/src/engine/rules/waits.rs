@@ -18,7 +18,7 @@ use crate::types::error::{Answer, Error, ErrorKind, number_answer};
 use crate::types::status::Health;
 
 /// The cure when a host is a member on another machine than the operator has named.
-pub(crate) const STOP_IT: &str =
+const STOP_IT: &str =
     "correct the address, or stop the machine that is the member and add the host again";
 
 /// A call that waits until the group satisfies a condition.
@@ -37,11 +37,13 @@ pub(crate) enum Until {
     Votes(HostId),
     /// Waits until the host has the role that it was added with, and the machine at the listed
     /// address is that member. `at` is `None` for this host. A patient call goes on waiting while
-    /// the address refuses connections.
+    /// the address refuses connections. A learner must give the confirmation `wanted`, because it
+    /// is a member before it has the state.
     HasRole {
         host: HostId,
         at: Option<Listing>,
         is_patient: bool,
+        wanted: Confirmation,
     },
     /// Waits until the removal of the given member is final, that is, until the member table stops
     /// listing it.
@@ -91,15 +93,19 @@ impl Wait {
             Until::Saved(index) => (snapshots.has_intact(index) && facts.is_synced)
                 .then(|| number_answer(snapshots.last_command.unwrap_or(state.commands))),
             Until::Votes(host) => self.votes(host, facts),
-            Until::HasRole { host, ref at, is_patient } => {
-                let failed = |reason| Some(Err(Error::not_accepted(reason)));
+            Until::HasRole { host, ref at, is_patient, wanted } => {
+                // Only a refusal is `NotAccepted`. The tool repeats the call then, as it may pass.
+                let failed = |reason| Some(Err(Error::unknown(reason)));
                 let Some(view) = group.staying(host) else {
                     return failed(format!("host {host} has been removed"));
                 };
                 if let Some(address) = at.as_ref().and_then(|at| at.1.as_ref()) {
                     let folder = match facts.directory.who_is_at(host, address)? {
                         Err(_) if is_patient => return None,
-                        Err(refusal) => return failed(format!("at {address}: {refusal}")),
+                        Err(refusal) => {
+                            let reason = format!("at {address}: {refusal}");
+                            return Some(Err(Error::not_accepted(reason)));
+                        }
                         Ok(folder) => folder,
                     };
                     if folder != view.route.folder? && !view.member.may_be_replaced {
@@ -114,7 +120,11 @@ impl Wait {
                 }
                 let Member { never_votes, may_be_replaced, .. } = view.member;
                 if *never_votes && !may_be_replaced {
-                    return done(view.member.is_in(&group.applied.configuration));
+                    let has_state = match view.is_own {
+                        true => view.health.is_ready(),
+                        false => facts.confirmations.confirms(view.route, wanted, facts.directory),
+                    };
+                    return done(has_state && view.member.is_in(&group.applied.configuration));
                 }
                 self.votes(host, facts)
             }

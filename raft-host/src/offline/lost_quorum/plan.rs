@@ -118,6 +118,7 @@ impl RecoveryPlan {
                 plan.damaged.push(group);
             }
             plan.remarks.extend(remark(decision, surveys, place));
+            plan.remarks.extend(promotion(decision, surveys));
             plan.steps.push(step);
         }
         for (group, records) in stored_groups(folder)? {
@@ -235,6 +236,16 @@ fn remark(decision: &Decision, surveys: &[Survey], place: usize) -> Option<Strin
         }
         _ => return None,
     })
+}
+
+/// Tells the operator if the group continues on a learner.
+fn promotion(decision: &Decision, surveys: &[Survey]) -> Option<String> {
+    let group = decision.group;
+    let survey = &surveys[decision.best];
+    let best = &survey.groups[&group];
+    let is_learner = !best.voters.contains(&best.member_identity.member.0);
+    (is_learner && decision.outcome == Outcome::Recovered)
+        .then(|| format!("In group {group}, {} was a learner, and becomes a voter.", name(survey)))
 }
 
 /// Returns the hosts that must be added to a group again after the recovery. The list has the

@@ -51,14 +51,14 @@ impl Running {
     }
 
     /// Completes the waiting calls whose condition is met, and sends the requests that the
-    /// remaining calls depend on. A call may need a leadership transfer, or the other voters'
+    /// remaining calls depend on. A call may need a leadership transfer, or the other members'
     /// applied indexes.
     fn pursue_waits(&mut self, context: &mut Context) {
         self.finish_waits(context);
         self.ask_for_transfer(context);
-        if self.calls.waits.any(|until| matches!(until, Until::OthersHave(_))) {
-            let others = self.voters().filter(|voter| voter.id != self.own);
-            others.for_each(|voter| self.ask_for_confirmation(voter, context));
+        if self.calls.waits.any(|it| matches!(it, Until::OthersHave(_) | Until::HasRole { .. })) {
+            let others = self.members().iter().filter(|member| member.id != self.own);
+            others.for_each(|member| self.ask_for_confirmation(member, context));
         }
     }
 
@@ -119,9 +119,9 @@ impl Running {
         });
     }
 
-    pub(super) fn ask_for_confirmation(&self, voter: &Member, context: &mut Context) {
+    pub(super) fn ask_for_confirmation(&self, member: &Member, context: &mut Context) {
         let query = GroupFrame::AppliedQuery { asked: context.now().as_nanos() as u64 };
-        self.send_frame(context, self.route_of(voter), query);
+        self.send_frame(context, self.route_of(member), query);
     }
 
     /// Responds to an `AppliedQuery` with this member's applied index. Does not respond if this
