@@ -142,6 +142,7 @@ public:
     {
         if (raw() == nullptr) return error(RAFTCORE_ERR_NULL, "the host is closed");
         if (machine == nullptr) return error(RAFTCORE_ERR_NULL);
+        detail::check_durable_functions(*machine);
         auto adapter = std::make_unique<detail::machine_adapter>(machine);
         const raftcore_state_machine table = detail::machine_adapter::table(adapter.get());
         // Give up ownership of the adapter: the C library frees it, even if opening the group
@@ -164,6 +165,7 @@ public:
         std::vector<raftcore_new_group> items(count);
         for (size_t i = 0; i < count; i++) {
             if (wanted[i].machine == nullptr) return error(RAFTCORE_ERR_NULL);
+            detail::check_durable_functions(*wanted[i].machine);
             adapters[i] = std::make_unique<detail::machine_adapter>(wanted[i].machine);
             tables[i] = detail::machine_adapter::table(adapters[i].get());
             members[i] = detail::addresses(wanted[i].members);

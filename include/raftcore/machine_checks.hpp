@@ -5,6 +5,7 @@
 
 #include <raftcore/state_machine.hpp>
 
+#include <cstring>
 #include <type_traits>
 
 namespace raftcore::detail {
@@ -64,6 +65,66 @@ inline void warn_of_half(const char *name, function_kind kind, const char *other
                  name, other, other);
 }
 
+inline void warn_of_half_durable(function_kind persist, function_kind persisted,
+                                 function_kind is_durable) noexcept
+{
+    warn_of_unpaired("persist", persist, "is_durable", is_durable);
+    warn_of_half("persist", persist, "persisted", persisted);
+    warn_of_half("persisted", persisted, "persist", persist);
+}
+
+// host::open_group gets only a pointer to the base class, and must not call a function merely to
+// see whether it is overridden. So it compares virtual tables, where their layout is the plain one
+// of the Itanium C++ ABI (sections 2.3 and 2.5).
+#if defined(__GXX_ABI_VERSION) && !defined(_MSC_VER) && !defined(__Fuchsia__) && \
+    !defined(__PTRAUTH__) && !defined(__arm64e__) && (defined(__x86_64__) || defined(__aarch64__))
+inline constexpr bool has_plain_tables = true;
+#else
+inline constexpr bool has_plain_tables = false;
+#endif
+
+/// Reads the address that is stored at `place`.
+inline const char *address_at(const void *place) noexcept
+{
+    const char *address = nullptr;
+    std::memcpy(&address, place, sizeof address);
+    return address;
+}
+
+/// Whether the class of `machine` overrides a virtual function. Needs `has_plain_tables`.
+template <class Function>
+function_kind kind_in(const state_machine &machine, Function state_machine::*function) noexcept
+{
+    const struct : state_machine {
+        applied apply(std::string_view, position) override { return ""; }
+        void save(std::ostream &) const override {}
+        void restore(std::istream &) override {}
+    } plain{};
+    // A pointer to a virtual function begins with its offset in the table. x86-64 adds one.
+    std::size_t offset = 0;
+    std::memcpy(&offset, &function, sizeof offset);
+    offset &= ~std::size_t(1);
+    const bool is_same =
+        address_at(address_at(&machine) + offset) == address_at(address_at(&plain) + offset);
+    return is_same ? function_kind::inherited : function_kind::overriding;
+}
+
+/// Warns if the class of `machine` has only some of the functions of a durable state machine.
+/// Many groups of one class get one warning.
+inline void check_durable_functions(const state_machine &machine) noexcept
+{
+    static std::atomic<const char *> last_table{nullptr};
+    if (!has_plain_tables || last_table.exchange(address_at(&machine)) == address_at(&machine))
+        return;
+    const function_kind persist = kind_in(machine, &state_machine::persist);
+    const function_kind persisted = kind_in(machine, &state_machine::persisted);
+    warn_of_half_durable(persist, persisted, kind_in(machine, &state_machine::is_durable));
+    if (persist == function_kind::inherited && persisted == persist && machine.is_durable())
+        std::fputs("raftcore: the state machine says that it is durable, but has no persist and "
+                   "no persisted: override both\n",
+                   stderr);
+}
+
 #define RAFTCORE_CHECK_FUNCTION(name) \
     const function_kind name = kind_of<Machine>( \
         [](auto *it) -> decltype(&std::remove_pointer_t<decltype(it)>::name) { return {}; }); \
@@ -87,9 +148,7 @@ template <class Machine> void check_functions() noexcept
     RAFTCORE_CHECK_FUNCTION(on_version);
     RAFTCORE_CHECK_FUNCTION(state_digest);
     warn_of_unpaired("on_deadline", on_deadline, "next_deadline", next_deadline);
-    warn_of_unpaired("persist", persist, "is_durable", is_durable);
-    warn_of_half("persist", persist, "persisted", persisted);
-    warn_of_half("persisted", persisted, "persist", persist);
+    if (!has_plain_tables) warn_of_half_durable(persist, persisted, is_durable);
 }
 
 #undef RAFTCORE_CHECK_FUNCTION

@@ -130,6 +130,7 @@ private:
             const std::shared_ptr<Machine> machine = self.make(id);
             if (machine == nullptr) return;
             detail::check_functions<Machine>();
+            detail::check_durable_functions(*machine);
             detail::claim(*machine, 1);
             self.machines[id] = machine;
             self.table = detail::machine_adapter::table(new adapter(machine, self));

@@ -541,6 +541,44 @@ static void misdeclared_state_machine_gets_a_warning(const temporary &root)
     CHECK(said.find("has persist but no persisted") != std::string::npos);
 }
 
+struct with_persist : virtual list {
+    void persist(std::string_view) override {}
+};
+struct with_persisted : virtual list {
+    std::string persisted() override { return {}; }
+};
+struct with_is_durable : virtual list {
+    bool is_durable() const override { return true; }
+};
+template <class... Parts> struct made_of : Parts... {};
+
+static void half_durable_state_machine_gets_a_warning_in_each_way_of_opening(const temporary &root)
+{
+    raftcore::host_options options = alone();
+    options.on_event = [](const raftcore_event &) {};
+    host all = host::open(root / "half", options).value();
+    using whole = made_of<with_persist, with_persisted, with_is_durable>;
+    uint64_t id = 0;
+    const auto warns = [&](auto make, const char *text) {
+        const std::string one = warnings_of([&] { OK(all.open_group(++id, make())); });
+        CHECK(warnings_of([&] { OK(all.open_group(++id, std::make_shared<whole>())); }).empty());
+        const std::string many = warnings_of([&] {
+            OK(all.open_groups({{id + 1, make()}, {id + 2, make()}}));
+        });
+        id += 2;
+        return one.find(text) != std::string::npos && many == one;
+    };
+    CHECK(warns([] { return std::make_shared<with_persist>(); }, "persist is never called"));
+    CHECK(warns([] { return std::make_shared<with_persisted>(); }, "persisted but no persist,"));
+    CHECK(warns([] { return std::make_shared<with_is_durable>(); }, "no persist and no persisted"));
+    CHECK(warns([] { return std::make_shared<made_of<with_persist, with_persisted>>(); },
+                "override is_durable"));
+    CHECK(warns([] { return std::make_shared<made_of<with_persist, with_is_durable>>(); },
+                "persist but no persisted"));
+    CHECK(warns([] { return std::make_shared<made_of<with_persisted, with_is_durable>>(); },
+                "persisted but no persist,"));
+}
+
 // Existing applications may rely on the following properties of the API's types.
 static_assert(std::is_same_v<raftcore::event, raftcore_event>);
 static_assert(std::is_member_function_pointer_v<decltype(&host::open_group)>);
@@ -594,6 +632,7 @@ int main()
     the_failed_command_of_a_batch_is_named(root);
     long_failure_reason_is_not_truncated(root);
     misdeclared_state_machine_gets_a_warning(root);
+    half_durable_state_machine_gets_a_warning_in_each_way_of_opening(root);
     stop_signal_wait_with_max_timeout_does_not_overflow();
 #ifndef RAFTCORE_NO_EXCEPTIONS
     exception_in_a_read_or_callback_does_not_stop_the_group(root);
