@@ -49,6 +49,7 @@ from . import (
     Role,
     Snapshot,
     SnapshotStatus,
+    SoftState,
     Status,
     StoppedError,
     StorageError,
@@ -169,7 +170,10 @@ class Node:
     The three callbacks run one at a time, and may be coroutine functions. Raft goes on while one
     awaits, unless a snapshot from the leader waits for it, but not while one blocks the event loop.
     A call that waits for this node would deadlock there, so it raises ReentryError. Calling
-    `wait_for_leader` is allowed if a leader is known.
+    `wait_for_leader` is allowed if a leader is known. With your own `Storage`, a callback and
+    `persist` never overlap, so a long callback also delays messages.
+
+    A node reports that it leads only when it has replayed its stored log.
 
     `recover_lost_quorum` makes this node the only member of its group when it starts, after the
     quorum was lost permanently: see `RawNode.recover_lost_quorum`.
@@ -205,12 +209,14 @@ class Node:
             # In this mode the core goes on while entries are being applied, and limits their size.
             config = config.replace(async_storage_writes=True, votes_wait_for_sync=True)
         self._config = config
-        self._log = NodeLog(config, storage)
+        self._log = NodeLog(config, storage, tick_seconds)
         self._sender = Sender(config.id, transport, self._log, self.report_snapshot)
         self._handover = Handover(config, self._log)
         self._compactor = Compactor(config, self._log, snapshot_entries)
         self._callbacks = Callbacks(apply, restore, snapshot)
-        owner = Owner(self._open, self._on_change, self._on_applied, self._on_restored)
+        owner = Owner(
+            self._open, self._on_change, self._on_applied, self._on_restored, self._log.turns
+        )
         self._applier = Applier(config, tick_seconds, self._callbacks, owner, self._compactor)
         self._tick_seconds = tick_seconds
         self._recover_lost_quorum = recover_lost_quorum
@@ -221,6 +227,8 @@ class Node:
         # Set once the entries that were committed before the start are applied.
         self._replayed = asyncio.Event()
         self._replay_until = 0
+        # The role and the leader that the subscribers have yet to be told, with their term.
+        self._unreported: tuple[SoftState, int] | None = None
         self._proposals = Proposals()
         election_ticks = config.election_timeout_ticks
         self._limit_ticks = _LIMIT_ELECTIONS * election_ticks
@@ -260,6 +268,8 @@ class Node:
             restores=self._callbacks.restore is not None,
             recover_lost_quorum=self._recover_lost_quorum,
         )
+        if self._callbacks.snapshot is not None:
+            self._raw._expect_snapshots()
         status = self._raw.status()
         self._compactor.start(snapshot, status.applied)
         self._replay_until = status.commit
@@ -328,21 +338,25 @@ class Node:
     @property
     def leader(self) -> int | None:
         """The current leader, or None if it is unknown."""
-        return self._open().soft_state().leader
+        state = self._open().soft_state()
+        return None if self._is_withheld(state.role) else state.leader
 
     @property
     def is_leader(self) -> bool:
         """Whether this node is the leader."""
-        return self._open().soft_state().role is Role.LEADER
+        return self._open().soft_state().role is Role.LEADER and self._replayed.is_set()
 
     def status(self) -> Status:
         """Return the state of the node."""
         status = self._open().status()
-        if status.applied == self.applied:
+        is_withheld = self._is_withheld(status.role)
+        if status.applied == self.applied and not is_withheld:
             return status
         # The core learns of applied entries only in batches.
         fields: dict[str, Any] = {name: getattr(status, name) for name in Status.__match_args__}
         fields["applied"] = self.applied
+        if is_withheld:
+            fields.update(role=Role.CANDIDATE, leader=None)
         return Status(**fields)
 
     def raw(self) -> RawNode:
@@ -431,7 +445,8 @@ class Node:
         """Wait until a read of the local state is linearizable, and return the read index.
 
         `read_index` retries indefinitely while there is no leader or no response. Use
-        `asyncio.timeout` to limit the wait.
+        `asyncio.timeout` to limit the wait. If `apply` is a coroutine function, it may be suspended
+        in a later entry when this call returns.
         """
         self._open_to_wait()
         read: asyncio.Future[int] = asyncio.get_running_loop().create_future()
@@ -570,6 +585,7 @@ class Node:
         self._reads.applied(self.applied)
         if self.applied >= self._replay_until:
             self._replayed.set()
+            self._report_leadership()
 
     def _on_ready(self, ready: Ready) -> None:
         if states := ready.read_states:
@@ -590,13 +606,25 @@ class Node:
                 "leadership was lost before the entry was applied",
             )
         if ready.soft_state is not None:
-            self._emit(RoleChanged(ready.soft_state.role, status.term))
-            self._emit(LeaderChanged(ready.soft_state.leader, status.term))
-            self._changed.set()
-            self._changed = asyncio.Event()
+            self._unreported = ready.soft_state, status.term
+            self._report_leadership()
             self._reads.retry()
 
+    def _report_leadership(self) -> None:
+        if self._unreported is None or self._is_withheld(self._unreported[0].role):
+            return
+        (state, term), self._unreported = self._unreported, None
+        self._emit(RoleChanged(state.role, term))
+        self._emit(LeaderChanged(state.leader, term))
+        self._changed.set()
+        self._changed = asyncio.Event()
+
     # Helpers.
+
+    def _is_withheld(self, role: Role) -> bool:
+        """Whether the node leads but must not say so yet. A program that hears it expects the state
+        to have the acknowledged writes, and the core refuses membership changes until then."""
+        return role is Role.LEADER and not self._replayed.is_set()
 
     def _open(self) -> RawNode:
         if self._process != os.getpid():
@@ -620,7 +648,7 @@ class Node:
         """Return the RawNode for a proposal. In addition to the checks of `_open_to_wait`, raise if
         the disk is almost full."""
         raw = self._open_to_wait()
-        if self._log.is_space_short and self.is_leader:
+        if self._log.is_space_short and raw.soft_state().role is Role.LEADER:
             text = f"{self._log.read!r}: the disk is almost full: nothing was proposed"
             raise FolderError(FolderErrorReason.FULL, text)
         return raw
@@ -650,6 +678,7 @@ class Node:
             # campaign, which therefore waits for the end of the batch.
             with contextlib.suppress(Compacted):
                 self._raw.tick()
+            self._sender.tick(self._raw)
             self._applier.tick()
             self._handover.tick(self._raw, is_hung=self._applier.is_hung)
             self._compactor.tick()

@@ -12,7 +12,7 @@ from typing import Any
 
 from ._host.typed import exact, released
 from ._host.typed.classes import Classes
-from ._host.typed.codec import IS_COMMAND, Codec, WholeState
+from ._host.typed.codec import IS_COMMAND, ONLY_FORM, Codec, WholeState
 from ._host.typed.compare import is_identical
 from ._host.typed.parts import path_to_cycle
 
@@ -28,7 +28,8 @@ __all__ = ["MsgspecCodec"]
 #   5. the same, if it has parts that release 0.1.3 could not read in item 4
 #
 # If item 4 or 5 is present, decoding uses nothing else. Release 0.1.3 ignores item 5, and release
-# 0.1.2 reads only items 0 to 2 (see `released.py`).
+# 0.1.2 reads only items 0 to 2 (see `released.py`). A command that is too large with both forms has
+# only the exact one. If it is still too large, it has only items 0 to 2 where those are exact too.
 
 
 class MsgspecCodec(Codec):
@@ -71,14 +72,15 @@ class MsgspecCodec(Codec):
             raise TypeError(
                 f"a command cannot contain itself: refer to that object by a key - at `${path}`"
             ) from None
+        form = ONLY_FORM.get()
+        if form == "annotated" and _gives_back(start, value):
+            return start if start[2] else start[:2]
         try:
-            return self._with_exact_form(value, start)
+            return self._with_exact_form(value, released.UNREADABLE if form else start)
         except Exception:
             # Only the class's own library can build this value.
-            with suppress(Exception):
-                again = released.validated(kind, *start[1:])
-                if is_identical(value, again, keeps_sharing=not is_command):
-                    return start
+            if _gives_back(start, value):
+                return start
             raise
 
     def _with_exact_form(self, value: Any, start: Sequence[Any] = released.UNREADABLE) -> list[Any]:
@@ -98,3 +100,11 @@ class MsgspecCodec(Codec):
     def _checks_itself(self) -> bool:
         kind = type(self)
         return kind.encode is MsgspecCodec.encode and kind.decode is MsgspecCodec.decode
+
+
+def _gives_back(start: Sequence[Any], value: Any) -> bool:
+    """Whether items 0 to 2 alone decode to a value that is identical to `value`."""
+    with suppress(Exception):
+        again = released.validated(value.__class__, *start[1:])
+        return is_identical(value, again, keeps_sharing=not IS_COMMAND.get())
+    return False

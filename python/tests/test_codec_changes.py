@@ -287,7 +287,16 @@ class Delegating:
         self.row = self.seat // 10
 
 
-@pytest.mark.parametrize("base", [Indexed, Frozen, Inheriting, Delegating])
+def index_seat(seat):
+    seat.row = seat.seat // 10
+
+
+class WithHelper:
+    def __post_init__(self):
+        index_seat(self)
+
+
+@pytest.mark.parametrize("base", [Indexed, Frozen, Inheriting, Delegating, WithHelper])
 def test_a_newly_added_derived_attribute_is_computed_for_old_values(base):
     define = partial(dataclasses.make_dataclass, "Seat", [("seat", int)], frozen=base is Frozen)
     old = define(namespace={"__post_init__": lambda self: None})
@@ -388,3 +397,31 @@ def test_a_generic_model_is_found_after_its_argument_is_renamed():
     assert type(MsgspecCodec(Page[new], Job=new).decode(plain)) is Page[new]
     with pytest.raises(TypeError, match=r"Job\] is not among"):
         MsgspecCodec(Page[new], Page[int]).decode(plain)
+
+
+def check_open(seat):
+    if os.environ.get("SOLD_OUT"):
+        error = ValueError("sold out")
+        error.seat_number = seat.seat
+        raise error
+
+
+def test_a_helper_that_assigns_to_another_object_does_not_run_the_hook_again(monkeypatch):
+    define = partial(dataclasses.make_dataclass, "Seat", [("seat", int)])
+    checked = define(namespace={"__post_init__": lambda self: check_open(self)})  # noqa: PLW0108
+    monkeypatch.setenv("SOLD_OUT", "yes")
+    assert read_by(checked, define()(12)).seat == 12
+
+
+def test_a_struct_field_can_be_renamed_with_its_old_name():
+    old = msgspec.defstruct("Order", [("amount", float), ("note", str, "")])
+    fields = [("total", float, msgspec.field(name="amount"))]
+    new = msgspec.defstruct(
+        "Order", [*fields, ("text", str, msgspec.field(name="note", default="x"))]
+    )
+    assert read_by(new, old(1.5)) == new(1.5, "") == read_by(new, new(1.5, ""))
+
+
+def test_a_field_whose_type_has_changed_keeps_its_stored_values():
+    old, new = (dataclasses.make_dataclass("Order", [("amount", it)]) for it in (float, Decimal))
+    assert repr(read_by(new, old(1.5)).amount) == "1.5"

@@ -321,3 +321,38 @@ def test_an_ordinary_object_is_refused_if_its_codec_loses_data():
     assert round_trip(Box(0.5), Rounding()).content == 0.5
     with pytest.raises(TypeError, match=r"Box .* comes back as"):
         round_trip(Box(0.55), Rounding())
+
+
+@dataclass
+class Cell:
+    text: str
+
+
+@dataclass
+class Upload:
+    data: bytes = b""
+    cells: list[Cell] = field(default_factory=list)
+
+
+class Files(raft.StateMachine, codec=MsgspecCodec(Upload)):
+    def apply(self, command, at):
+        uploads = command if isinstance(command, list) else [command]
+        return sum(len(it.data) + sum(len(cell.text) for cell in it.cells) for it in uploads)
+
+    def save(self):
+        return 0
+
+    def restore(self, snapshot):
+        pass
+
+
+def test_a_command_is_taken_if_one_of_its_forms_fits(tmp_path):
+    with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}, timeout=120) as host:
+        group = host.group(Files())
+        assert group.propose(Upload(bytes(3_000_000))) == 3_000_000
+        assert group.propose([Upload(bytes(1_000_000)) for _ in range(4)]) == 4_000_000
+        # Only the form without types fits.
+        cells = [Cell(str(number % 10)) for number in range(2000)]
+        assert group.propose(Upload(bytes((4 << 20) - 20_000), cells)) == (4 << 20) - 18_000
+        with pytest.raises(raft.UsageError, match="is the limit"):
+            group.propose(Upload(bytes(4 << 20)))

@@ -12,6 +12,7 @@ from test_transport_errors import until
 import raftcore as raft
 from raftcore import Message, aio
 from raftcore._core import applier
+from raftcore._core.node_log import NodeLog
 
 # Long enough for a busy test machine.
 ELECTION_TICKS = 50
@@ -197,11 +198,129 @@ async def test_waiting_for_a_leader_after_a_restart_includes_the_replay():
     machine.gate.clear()
     async with restarted([raft.Entry(1, 1, b"stored")], machine.apply) as node:
         waiting = asyncio.ensure_future(node.wait_for_leader())
-        await until(lambda: node.is_leader)
+        await until(lambda: node.raw().soft_state().role is raft.Role.LEADER)
         await ticks(node, 2)
         assert not waiting.done()
         machine.gate.set()
         assert (await waiting, machine.log) == (1, [b"stored"])
+
+
+@run
+async def test_a_node_reports_that_it_leads_only_after_the_replay():
+    async def state_at_the_event():
+        async for event in node.events():
+            if isinstance(event, aio.RoleChanged) and event.role is raft.Role.LEADER:
+                return list(machine.log)
+        return None
+
+    machine = Gated()
+    machine.gate.clear()
+    async with restarted([raft.Entry(1, 1, b"stored")], machine.apply) as node:
+        told = asyncio.ensure_future(state_at_the_event())
+        await until(lambda: node.raw().soft_state().role is raft.Role.LEADER)
+        late = asyncio.ensure_future(node.wait_for_leader())
+        await ticks(node, 2)
+        assert (node.is_leader, node.leader, late.done()) == (False, None, False)
+        assert (node.status().role, node.status().leader) == (raft.Role.CANDIDATE, None)
+        machine.gate.set()
+        assert (await told, await late, node.is_leader) == ([b"stored"], 1, True)
+        await node.add_learner(2)
+
+
+@run
+async def test_leadership_moves_to_a_new_voter_that_applies_the_change_late():
+    async with Members() as group:
+        joiner = await group.start(4)
+        group.machines[4].gate.clear()
+        await group.leader.propose(b"x")
+        await group.leader.add_voter(4)
+        transfer = asyncio.ensure_future(group.leader.transfer_leader(4))
+        await until(lambda: joiner.status().commit == group.leader.applied)
+        await ticks(joiner, 3)
+        group.machines[4].gate.set()
+        await transfer
+
+
+@run
+async def test_a_node_that_takes_snapshots_does_not_ask_for_one(caplog):
+    class Slow(Counter):
+        async def snapshot(self):
+            await asyncio.sleep(5 * TICK)
+            return super().snapshot()
+
+    async with Members(Slow, snapshot_entries=10) as group:
+        await group.leader.propose_many([b"x"] * 30)
+        await until(lambda: group.leader.storage.first_index() > 1)
+        joiner = await group.start(4)
+        await group.leader.add_learner(4)
+        await joiner.read_index()
+    assert "create a new snapshot" not in caplog.text
+
+
+class SharedDatabase(Counter):
+    """A storage and a state machine that notice when their calls overlap."""
+
+    def __init__(self):
+        super().__init__()
+        self.is_busy, self.overlaps, self.writes = False, 0, 0
+
+    @contextlib.contextmanager
+    def transaction(self):
+        self.overlaps += self.is_busy
+        self.is_busy = True
+        yield
+        self.is_busy = False
+
+    def load(self):
+        return raft.MemoryStorage(voters=[1])
+
+    def persist(self, ready):
+        with self.transaction():
+            self.writes += 1
+            time.sleep(0.002)
+
+    async def apply(self, entry):
+        with self.transaction():
+            await asyncio.sleep(0.001 if entry.data == b"slow" else 0)
+            return super().apply(entry)
+
+    async def snapshot(self):
+        with self.transaction():
+            await asyncio.sleep(0.005)
+            return super().snapshot()
+
+    def node(self, **options):
+        callbacks = {"apply": self.apply, "snapshot": self.snapshot, "restore": self.restore}
+        return aio.Node(raft.Config(id=1), storage=self, **callbacks, **options)
+
+
+@run
+async def test_callbacks_never_overlap_the_calls_of_an_own_storage():
+    async def client(pause):
+        for _ in range(20):
+            await asyncio.sleep(pause)
+            await node.propose(b"slow")
+
+    database = SharedDatabase()
+    async with database.node(tick_seconds=TICK, snapshot_entries=10) as node:
+        await node.wait_for_leader()
+        await asyncio.gather(*(client(number / 1000) for number in range(4)))
+    assert (database.overlaps, len(database.log)) == (0, 80)
+
+
+@run
+async def test_steady_writes_to_an_own_storage_let_many_entries_be_applied_between_them():
+    database = SharedDatabase()
+    async with database.node(tick_seconds=1) as node:
+        node.raw().campaign()
+        node.wake()
+        await node.wait_for_leader()
+        batch = asyncio.ensure_future(node.propose_many([b"x"] * 200))
+        while not batch.done():
+            node.raw().propose(b"y")
+            node.wake()
+            await asyncio.sleep(0)
+    assert database.writes < 50
 
 
 @run
@@ -252,15 +371,15 @@ async def test_the_status_has_the_applied_index_of_the_state_within_a_batch():
 
 
 @run
-async def test_a_failed_write_ends_a_waiting_apply():
-    class Failing:
-        def load(self):
-            return raft.MemoryStorage(voters=[1])
+async def test_a_failed_write_ends_a_waiting_apply(monkeypatch):
+    persist = NodeLog.persist
 
-        def persist(self, ready):
-            if b"fails" in ready.entries.payloads():
-                raise OSError("the disk is gone")
+    async def failing(log, ready):
+        if b"fails" in ready.entries.payloads():
+            raise OSError("the disk is gone")
+        await persist(log, ready)
 
+    monkeypatch.setattr(NodeLog, "persist", failing)
     began, ended = asyncio.Event(), asyncio.Event()
 
     async def apply(entry):
@@ -271,7 +390,7 @@ async def test_a_failed_write_ends_a_waiting_apply():
             ended.set()
 
     with pytest.raises(raft.StoppedError, match="the disk is gone"):
-        async with single(apply, Failing()) as node:
+        async with single(apply) as node:
             await node.wait_for_leader()
             waiting = asyncio.ensure_future(node.propose(b"waits"))
             await began.wait()

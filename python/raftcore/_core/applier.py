@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
     from .._raftcore import ConfChange, ConfChangeV2, Config, ConfState, Entries, Entry, RawNode
     from .compactor import Compactor
+    from .turns import Turns
 
 _log = logging.getLogger("raftcore")
 
@@ -52,6 +53,8 @@ class Owner:
     on_change: Callable[[ConfState, ConfChange | ConfChangeV2, int], None]
     on_applied: Callable[[Entries, Mapping[int, object]], None]
     on_restored: Callable[[Snapshot], None]
+    # Set if the storage is the program's own.
+    turns: Turns | None
 
 
 class Applier:
@@ -133,6 +136,8 @@ class Applier:
         self._warns_of_blocking = True
         while True:
             is_idle = self._queue.empty()
+            if is_idle and self._owner.turns is not None:
+                self._owner.turns.after_callbacks()
             work = await self._queue.get()
             if is_idle:
                 self._slice_end = time.monotonic() + self._slice_seconds
@@ -165,7 +170,6 @@ class Applier:
                 results[entry.index] = result
             elif (data := entry.data) and self._callbacks.apply is not None:
                 self._compactor.note_payload(len(data))
-                self.is_in_apply = True
                 results[entry.index] = await self._call("apply", self._callbacks.apply, entry)
                 self.is_in_apply = False
             self.applied = entry.index
@@ -208,6 +212,9 @@ class Applier:
             self._compactor.pause()
 
     async def _call(self, name: str, callback: Callable[..., Any], *arguments: object) -> Any:
+        if self._owner.turns is not None:
+            await self._owner.turns.before_callback()
+        self.is_in_apply = name == "apply"
         began = time.monotonic()
         result = callback(*arguments)
         seconds = time.monotonic() - began

@@ -19,6 +19,7 @@ from .._raftcore import (
     Ready,
     Snapshot,
 )
+from .turns import Turns
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -31,7 +32,7 @@ _FULL_DISK_SECONDS = 1.0
 @runtime_checkable
 class Storage(Protocol):
     """The interface for implementing your own log storage for `aio.Node`. One worker thread calls
-    its methods, one at a time.
+    its methods, one at a time, and never while a callback of the node runs or is suspended.
 
     Most applications need not implement this protocol: DurableStorage keeps the log on disk, and
     MemoryStorage keeps it in memory.
@@ -73,7 +74,9 @@ class NodeLog:
     Its calls that may wait for a disk run sequentially in one worker thread.
     """
 
-    def __init__(self, config: Config, storage: Storage | MemoryStorage | DurableStorage) -> None:
+    def __init__(
+        self, config: Config, storage: Storage | MemoryStorage | DurableStorage, tick_seconds: float
+    ) -> None:
         self._config = config
         self._own: Storage | None = None
         self._read: MemoryStorage | DurableStorage | None = None
@@ -81,6 +84,7 @@ class NodeLog:
             self._read = storage
         else:
             self._own = storage
+        self.turns = None if self._own is None else Turns(tick_seconds)
         self._folder = storage.folder if isinstance(storage, DurableStorage) else None
         self._thread = ThreadPoolExecutor(1, f"raftcore-{config.id}")
         # The worker thread's current storage call, and the tick at which it began. A write that
@@ -146,8 +150,9 @@ class NodeLog:
         """Persist a Ready. Wait and retry while disk space or file descriptors are exhausted."""
         if not ready.entries and ready.hard_state is None and ready.snapshot is None:
             return
-        if self._own is not None:
-            await self._in_thread(self._own.persist, ready)
+        if self._own is not None and self.turns is not None:
+            async with self.turns.lock:
+                await self._in_thread(self._own.persist, ready)
         log, folder = self.read, self._folder
         if not isinstance(log, DurableStorage) or folder is None or not ready.must_sync:
             log.persist(ready)

@@ -12,6 +12,7 @@ from .._errors import FolderError
 from .._raftcore import Message
 
 if TYPE_CHECKING:
+    from .._raftcore import RawNode
     from .node_log import NodeLog
 
 _log = logging.getLogger("raftcore")
@@ -68,6 +69,8 @@ class Sender:
         self._report = report
         # The members for which a failed send was logged recently.
         self._warned: set[int] = set()
+        # The message that tells the target of the current leadership transfer to campaign.
+        self._timeout_now: Message | None = None
 
     async def send(self, messages: Iterable[Message]) -> None:
         """Send the messages, in one batch for each member."""
@@ -76,8 +79,10 @@ class Sender:
         batches: dict[int, list[bytes]] = {}
         with_snapshot: set[int] = set()
         for message in messages:
-            to = message.to
-            if message.kind is not MessageKind.SNAPSHOT:
+            to, kind = message.to, message.kind
+            if kind is MessageKind.TIMEOUT_NOW:
+                self._timeout_now = message
+            if kind is not MessageKind.SNAPSHOT:
                 batches.setdefault(to, []).append(message.encode())
             elif self._send_snapshot is not None:
                 if not self._try_send(self._send_snapshot, to, message):
@@ -98,6 +103,17 @@ class Sender:
                 # confirm its arrival. The next heartbeat response shows the leader the actual state
                 # of the member's log.
                 self._report(to, SnapshotStatus.FINISHED if is_sent else SnapshotStatus.FAILED)
+
+    def tick(self, raw: RawNode) -> None:
+        """Repeat the request to campaign while a leadership transfer lasts. The core sends it only
+        once, and its target ignores it until it has applied the last membership change."""
+        if (message := self._timeout_now) is None or self._transport is None:
+            return
+        status = raw.status()
+        if (status.transferring_to, status.term) == (message.to, message.term):
+            self._try_send(self._transport.send, message.to, [message.encode()])
+        else:
+            self._timeout_now = None
 
     def warn_again(self) -> None:
         """Log the next failure to send to each member, even if an earlier one was logged."""

@@ -38,6 +38,22 @@ def assigned_by(function: object) -> frozenset[str]:
     return frozenset(step.argval for step in steps if step.opname == "STORE_ATTR")
 
 
+def assigned_to_arguments(function: object) -> frozenset[str]:
+    """Return the names of the attributes that the function's body assigns to its arguments."""
+    if (code := _code(function)) is None:
+        return frozenset()
+    arguments = code.co_varnames[: code.co_argcount + code.co_kwonlyargcount]
+    steps = (it for it in dis.get_instructions(code) if it.opname != "EXTENDED_ARG")
+    # From Python 3.13 on, one instruction can name two variables. The object is the last.
+    return frozenset(
+        step.argval
+        for owner, step in pairwise(steps)
+        if step.opname == "STORE_ATTR"
+        and ("LOAD_FAST" in owner.opname or owner.opname == "LOAD_DEREF")
+        and owner.argrepr.rpartition(", ")[2] in arguments
+    )
+
+
 def does_nothing(function: object) -> bool:
     """Whether the function's body uses no names at all, as with `pass` or `return None`."""
     code = _code(function)

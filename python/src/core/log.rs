@@ -14,6 +14,8 @@ use crate::common::parking::ParkAtExit;
 pub(crate) struct Lines {
     some: AtomicBool,
     lines: Mutex<Vec<(Level, String)>>,
+    /// Whether a missing snapshot is about to be made, so that the user need not be told.
+    pub(crate) expects_snapshots: AtomicBool,
 }
 
 impl Lines {
@@ -22,7 +24,9 @@ impl Lines {
         let lines = Arc::clone(self);
         let mut filter = RepeatFilter::default();
         Box::new(move |event: &Event| {
-            if filter.is_repeat(event) {
+            let is_expected = matches!(event, Event::SnapshotMissing { .. })
+                && lines.expects_snapshots.load(Ordering::Relaxed);
+            if filter.is_repeat(event) || is_expected {
                 return;
             }
             let mut kept = lines.lines.lock().unwrap_or_else(PoisonError::into_inner);

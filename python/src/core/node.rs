@@ -420,7 +420,8 @@ impl RawNode {
 
     /// Applies a committed membership change. Pass a ConfChange, a ConfChangeV2, or the Entry that
     /// contains the change. The Entry is preferred, because it also has the log index. Call this
-    /// method for each change before `advance`. To veto a change, omit the call on every node.
+    /// method for each change before `advance`. To veto a change, omit the call on every node. A
+    /// change that a snapshot has overtaken is skipped.
     fn apply_conf_change(
         &self,
         py: Python<'_>,
@@ -611,6 +612,11 @@ impl RawNode {
 
     fn __reduce__(&self) -> PyResult<()> {
         Err(PyTypeError::new_err("a RawNode cannot be copied or pickled: both copies could vote"))
+    }
+
+    /// Stops the warnings that ask for a snapshot, because the caller makes those by itself.
+    fn _expect_snapshots(&self) {
+        self.lines.expects_snapshots.store(true, Ordering::Relaxed);
     }
 
     /// Panics inside a call, so that a test can check the resulting exception.

@@ -13,6 +13,8 @@ if TYPE_CHECKING:
 #: Whether the value being encoded is part of a command. The application's own codec may wrap
 #: another codec; as a context variable, the flag also reaches that inner codec.
 IS_COMMAND = ContextVar("is_command", default=False)
+#: "exact" or "annotated" if the command is too large with both forms of `MsgspecCodec`.
+ONLY_FORM = ContextVar[str | None]("only_form", default=None)
 
 
 class Codec:
@@ -37,10 +39,10 @@ class Codec:
         """
         raise NotImplementedError
 
-    def _encode_checked(self, value: object, is_command: bool) -> object:
+    def _encode_checked(self, value: object, is_command: bool, form: str | None = None) -> object:
         """Encode a value. Raise TypeError if decoding the result does not give an identical
         value."""
-        token = IS_COMMAND.set(is_command)
+        token, form_token = IS_COMMAND.set(is_command), ONLY_FORM.set(form)
         try:
             plain = self.encode(value)
             if not self._checks_itself():
@@ -56,6 +58,7 @@ class Codec:
             ) from error
         finally:
             IS_COMMAND.reset(token)
+            ONLY_FORM.reset(form_token)
         return plain
 
     def _checks_itself(self) -> bool:

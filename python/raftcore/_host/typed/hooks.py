@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection
 from types import FunctionType
-from typing import Any
+from typing import Any, TypeGuard
 
 from .. import bytecode
 
@@ -36,16 +36,30 @@ def run_again(hook: Callable[..., object], value: Any, *rest: Any, needed: Colle
 
 
 def assigned_by(hook: Any, kind: type) -> set[str]:
-    """Return the attributes that `hook` assigns, directly or through other methods of its class."""
+    """Return the attributes that `hook` assigns: directly, through other methods of its class, or
+    through the global functions that these name."""
     names: set[str] = set()
     methods: list[object] = [getattr(hook, "__wrapped__", hook)]
     # `methods` grows during this iteration.
     for method in methods:
-        if isinstance(method, FunctionType) and not str(method.__module__).startswith("pydantic."):
+        if _is_own_code(method):
             code = method.__code__
-            names |= bytecode.assigned_by(method)
-            if any("setattr" in name for name in code.co_names):
-                names.update(it for it in code.co_consts if type(it) is str and it.isidentifier())
+            names |= bytecode.assigned_by(method) | _set_by_name(method)
             called = [vars(base).get(name) for base in kind.__mro__ for name in code.co_names]
             methods += (it for it in called if type(it) is FunctionType and it not in methods)
+            for helper in filter(_is_own_code, map(method.__globals__.get, code.co_names)):
+                # A global function often assigns to other objects too, such as a counter.
+                names |= bytecode.assigned_to_arguments(helper) | _set_by_name(helper)
     return names
+
+
+def _is_own_code(function: object) -> TypeGuard[FunctionType]:
+    return type(function) is FunctionType and not str(function.__module__).startswith("pydantic.")
+
+
+def _set_by_name(function: FunctionType) -> set[str]:
+    """Return the strings that the function may pass to `setattr`."""
+    code = function.__code__
+    if not any("setattr" in name for name in code.co_names):
+        return set()
+    return {it for it in code.co_consts if type(it) is str and it.isidentifier()}

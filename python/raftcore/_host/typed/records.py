@@ -109,6 +109,8 @@ class Record:
         self.is_struct = hasattr(kind, "__struct_fields__")
         self.is_tuple = hasattr(kind, "_field_defaults")
         self.fields = {name: Field(kind, name, it) for name, it in _fields(kind).items()}
+        #: The fields that msgspec stores under another name, which may be their former one.
+        self.renamed = {it.key: it.name for it in self.fields.values() if it.key not in self.fields}
         private = getattr(kind, "__private_attributes__", {})
         self.private = {name: Field(kind, name, it) for name, it in private.items()}
         #: Whether this model has a custom serializer for any of its parts.

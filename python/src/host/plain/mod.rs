@@ -20,6 +20,7 @@ use std::sync::OnceLock;
 use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyString};
+use raftcore_host::engine::MAX_COMMAND_BYTES;
 
 use self::format::{Codec, MARK, UNPLAIN};
 use self::read::{Forms, Reader, Value};
@@ -84,20 +85,36 @@ impl Values {
     /// supported built-in type ("plain") nor known to the codec. Raises `ValueError` for a value
     /// that is nested too deeply or is too long.
     pub(crate) fn encode(&self, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
-        self.encode_as(Sharing::Ignore, value)
+        self.encode_as(Sharing::Ignore, None, value)
     }
 
     /// Like [`encode`](Self::encode), but sorts the items of sets, so that a command has the same
-    /// bytes when another process retries it.
+    /// bytes when another process retries it. If the command is too large, asks the codec for its
+    /// smaller forms: see `codecs.py`.
     pub(crate) fn encode_command(&self, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
-        self.encode_as(Sharing::IgnoreAndSortSets, value)
+        let mut bytes = self.encode_as(Sharing::IgnoreAndSortSets, None, value)?;
+        for form in ["exact", "annotated"] {
+            if bytes.len() > MAX_COMMAND_BYTES && self.has_codec() {
+                bytes = self.encode_as(Sharing::IgnoreAndSortSets, Some(form), value)?;
+            }
+        }
+        Ok(bytes)
     }
 
-    fn encode_as(&self, sharing: Sharing, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
+    fn encode_as(
+        &self,
+        sharing: Sharing,
+        form: Option<&'static str>,
+        value: &Bound<'_, PyAny>,
+    ) -> PyResult<Vec<u8>> {
         let _parking = self.has_codec().then(ParkAtExit::new);
         match raw(value) {
             Some(raw) => Ok(raw.to_vec()),
-            None => Writer::new(sharing, self.codec(value.py())).marked(value),
+            None => {
+                let mut writer = Writer::new(sharing, self.codec(value.py()));
+                writer.form = form;
+                writer.marked(value)
+            }
         }
     }
 

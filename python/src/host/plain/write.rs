@@ -35,6 +35,8 @@ pub(super) enum Sharing {
 pub(super) struct Writer<'py> {
     sharing: Sharing,
     codec: Codec<'py>,
+    /// The only form in which the codec should write values, if it has several.
+    pub(super) form: Option<&'static str>,
     /// After an error: the indexes and keys that lead to the failing value, innermost first.
     path: Vec<String>,
     /// Maps the address of each container written so far to its number, which back-references use.
@@ -46,7 +48,8 @@ pub(super) struct Writer<'py> {
 
 impl<'py> Writer<'py> {
     pub(super) fn new(sharing: Sharing, codec: Codec<'py>) -> Self {
-        Self { sharing, codec, path: Vec::new(), numbers: HashMap::new(), first_copied: None }
+        let (path, numbers) = (Vec::new(), HashMap::new());
+        Self { sharing, codec, form: None, path, numbers, first_copied: None }
     }
 
     /// Encodes the prefix `MARK`, followed by the value.
@@ -199,7 +202,7 @@ impl<'py> Writer<'py> {
             )));
         };
         let is_command = self.sharing == Sharing::IgnoreAndSortSets;
-        let plain = codec.call_method1("_encode_checked", (value, is_command))?;
+        let plain = codec.call_method1("_encode_checked", (value, is_command, self.form))?;
         let mut contents = Vec::new();
         Self::new(Sharing::IgnoreAndSortSets, None).value(&plain, &mut contents, depth)?;
         extension(TYPED, &contents, out)

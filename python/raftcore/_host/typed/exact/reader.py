@@ -133,6 +133,8 @@ class _Reader:
         record = record_of(self._classes.named(name))
         if record is None:
             raise TypeError(f"the class {name} of this program has no fields")
+        if record.renamed:
+            fields, defaults = (_by_new_name(it, record.renamed) for it in (fields, defaults))
         if unknown := {*fields, *hidden} - record.fields.keys():
             raise TypeError(f"the class {name} of this program has no field `{min(unknown)}`")
         if hidden and plain.__class__ is dict:
@@ -154,7 +156,7 @@ class _Reader:
         self._steps.append(fill)
         if record.is_model:
             self._complete_model(value, record, stored, *items[4:6])
-        if assigned is None or not record.assigned_by_hook.issubset(assigned):
+        if assigned is None or record.assigned_by_hook.difference(assigned, others):
             self._has_run_hook = True
             record.run_hook(value, {*record.fields, *stored, *(assigned or ())})
             fill()
@@ -172,6 +174,10 @@ class _Reader:
         for name, private in record.private.items():
             if private.has_default and name not in stored:
                 record.assign(value, {name: private.default(stored)})
+
+
+def _by_new_name(stored: dict[str, Any], renamed: dict[str, str]) -> dict[str, Any]:
+    return {renamed.get(name, name): item for name, item in stored.items()}
 
 
 def _hashes_parts(value: object) -> bool:
