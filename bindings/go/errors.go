@@ -106,6 +106,9 @@ func (e *CodeError) Unwrap() error { return cmp.Or(e.is, e.cause) }
 // Is lets [errors.Is] find the error of the application's own [Storage] beside a sentinel error.
 func (e *CodeError) Is(target error) bool { return e.cause != nil && errors.Is(e.cause, target) }
 
+// As does the same for [errors.As].
+func (e *CodeError) As(target any) bool { return e.cause != nil && errors.As(e.cause, target) }
+
 // withCause attaches the error of the application's own storage to the failure that it has caused.
 func withCause(err error, storage *capi.Storage) error {
 	if e, ok := err.(*CodeError); ok && (e.Code == capi.StatusStorage || e.is == ErrFaulted) {

@@ -65,12 +65,22 @@ inline void warn_of_half(const char *name, function_kind kind, const char *other
                  name, other, other);
 }
 
+/// Warns of a class that has only some of the three functions. The same mistake is not reported
+/// twice in a row, as for many groups of one class.
 inline void warn_of_half_durable(function_kind persist, function_kind persisted,
-                                 function_kind is_durable) noexcept
+                                 function_kind is_durable, bool says_so = false) noexcept
 {
+    static std::atomic<int> last_kinds{-1};
+    const bool has_neither = says_so && persist == function_kind::inherited && persisted == persist;
+    const int kinds = int(persist) | int(persisted) << 2 | int(is_durable) << 4 | has_neither << 6;
+    if (last_kinds.exchange(kinds) == kinds) return;
     warn_of_unpaired("persist", persist, "is_durable", is_durable);
     warn_of_half("persist", persist, "persisted", persisted);
     warn_of_half("persisted", persisted, "persist", persist);
+    if (has_neither)
+        std::fputs("raftcore: the state machine says that it is durable, but has no persist and "
+                   "no persisted: override both\n",
+                   stderr);
 }
 
 // host::open_group gets only a pointer to the base class, and must not call a function merely to
@@ -109,20 +119,14 @@ function_kind kind_in(const state_machine &machine, Function state_machine::*fun
     return is_same ? function_kind::inherited : function_kind::overriding;
 }
 
-/// Warns if the class of `machine` has only some of the functions of a durable state machine.
-/// Many groups of one class get one warning.
+/// Like warn_of_half_durable, for the class of `machine`. It misses a class in a shared library
+/// that has its own hidden copies of the default functions.
 inline void check_durable_functions(const state_machine &machine) noexcept
 {
-    static std::atomic<const char *> last_table{nullptr};
-    if (!has_plain_tables || last_table.exchange(address_at(&machine)) == address_at(&machine))
-        return;
-    const function_kind persist = kind_in(machine, &state_machine::persist);
-    const function_kind persisted = kind_in(machine, &state_machine::persisted);
-    warn_of_half_durable(persist, persisted, kind_in(machine, &state_machine::is_durable));
-    if (persist == function_kind::inherited && persisted == persist && machine.is_durable())
-        std::fputs("raftcore: the state machine says that it is durable, but has no persist and "
-                   "no persisted: override both\n",
-                   stderr);
+    if (!has_plain_tables) return;
+    warn_of_half_durable(kind_in(machine, &state_machine::persist),
+                         kind_in(machine, &state_machine::persisted),
+                         kind_in(machine, &state_machine::is_durable), machine.is_durable());
 }
 
 #define RAFTCORE_CHECK_FUNCTION(name) \
@@ -148,7 +152,7 @@ template <class Machine> void check_functions() noexcept
     RAFTCORE_CHECK_FUNCTION(on_version);
     RAFTCORE_CHECK_FUNCTION(state_digest);
     warn_of_unpaired("on_deadline", on_deadline, "next_deadline", next_deadline);
-    if (!has_plain_tables) warn_of_half_durable(persist, persisted, is_durable);
+    warn_of_half_durable(persist, persisted, is_durable);
 }
 
 #undef RAFTCORE_CHECK_FUNCTION

@@ -227,6 +227,9 @@ class Node:
         # Set once the entries that were committed before the start are applied.
         self._replayed = asyncio.Event()
         self._replay_until = 0
+        # The last index at the start, until it is applied. After a crash the stored commit index
+        # lags, so any stored entry may have been acknowledged.
+        self._stored_until: int | None = None
         # The role and the leader that the subscribers have yet to be told, with their term.
         self._unreported: tuple[SoftState, int] | None = None
         self._proposals = Proposals()
@@ -273,6 +276,7 @@ class Node:
         status = self._raw.status()
         self._compactor.start(snapshot, status.applied)
         self._replay_until = status.commit
+        self._stored_until = status.last_index
         self._pacing = Pacing(status.commit)
         await self._applier.start(snapshot)
         self._on_progress()
@@ -344,7 +348,7 @@ class Node:
     @property
     def is_leader(self) -> bool:
         """Whether this node is the leader."""
-        return self._open().soft_state().role is Role.LEADER and self._replayed.is_set()
+        return self._open().soft_state().role is Role.LEADER and self._stored_until is None
 
     def status(self) -> Status:
         """Return the state of the node."""
@@ -404,7 +408,10 @@ class Node:
         Raises the same exceptions as `propose`, and ConfChangeRefused.
         """
         position = self._open_to_wait().propose_conf_change(change)
-        applied: AppliedConfChange = await self._expect(position)
+        applied: AppliedConfChange | None = await self._expect(position)
+        if applied is None:
+            # The program handles the Readies, and has applied the change itself.
+            return self.status().conf_state
         if applied.skipped is not None:
             raise ConfChangeRefused(ConfChangeRefusal.INVALID, applied.skipped)
         return applied.conf_state
@@ -440,6 +447,8 @@ class Node:
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(self._tick_seconds):
                     await self._changed.wait()
+        if to == self.id:
+            await self.wait_for_leader()
 
     async def read_index(self) -> int:
         """Wait until a read of the local state is linearizable, and return the read index.
@@ -585,6 +594,10 @@ class Node:
         self._reads.applied(self.applied)
         if self.applied >= self._replay_until:
             self._replayed.set()
+        if self._stored_until is not None:
+            # Another leader may have cut the log.
+            last = min(self._stored_until, self._open().status().last_index)
+            self._stored_until = last if self.applied < last else None
             self._report_leadership()
 
     def _on_ready(self, ready: Ready) -> None:
@@ -624,7 +637,7 @@ class Node:
     def _is_withheld(self, role: Role) -> bool:
         """Whether the node leads but must not say so yet. A program that hears it expects the state
         to have the acknowledged writes, and the core refuses membership changes until then."""
-        return role is Role.LEADER and not self._replayed.is_set()
+        return role is Role.LEADER and self._stored_until is not None
 
     def _open(self) -> RawNode:
         if self._process != os.getpid():

@@ -399,18 +399,54 @@ def test_a_generic_model_is_found_after_its_argument_is_renamed():
         MsgspecCodec(Page[new], Page[int]).decode(plain)
 
 
-def check_open(seat):
-    if os.environ.get("SOLD_OUT"):
-        error = ValueError("sold out")
-        error.seat_number = seat.seat
-        raise error
+@dataclasses.dataclass
+class Place:
+    row: int
 
 
-def test_a_helper_that_assigns_to_another_object_does_not_run_the_hook_again(monkeypatch):
-    define = partial(dataclasses.make_dataclass, "Seat", [("seat", int)])
-    checked = define(namespace={"__post_init__": lambda self: check_open(self)})  # noqa: PLW0108
+HOOK_RUNS = []
+
+
+def tidy(place):
+    place.row = abs(place.row)
+
+
+def adopt(owner, place):
+    place.row = abs(place.row)
+
+
+@dataclasses.dataclass
+class WithTidyPart:
+    place: Place
+
+    def __post_init__(self):
+        HOOK_RUNS.append(tidy(self.place))
+
+
+@dataclasses.dataclass
+class WithAdoptedPart:
+    place: Place
+
+    def __post_init__(self):
+        adopt(self, self.place)
+        if os.environ.get("SOLD_OUT"):
+            raise ValueError("sold out")
+
+
+def test_a_helper_that_gets_only_a_part_does_not_run_the_hook_again():
+    codec = MsgspecCodec(WithTidyPart)
+    plain = codec.encode(WithTidyPart(Place(1)))
+    HOOK_RUNS.clear()
+    assert (codec.decode(plain).place, HOOK_RUNS) == (Place(1), [])
+
+
+def test_what_a_helper_assigns_is_neither_stored_nor_required(monkeypatch):
+    codec = MsgspecCodec(WithAdoptedPart)
+    plain = codec.encode(WithAdoptedPart(Place(1)))
+    # The bytes of a command must be those of 0.1.4, or `propose_once` would refuse a retry.
+    assert plain[4][0] == ["record", "WithAdoptedPart", {"place": [1]}, {}, {}, []]
     monkeypatch.setenv("SOLD_OUT", "yes")
-    assert read_by(checked, define()(12)).seat == 12
+    assert codec.decode(plain).place == Place(1)
 
 
 def test_a_struct_field_can_be_renamed_with_its_old_name():

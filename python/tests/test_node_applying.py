@@ -228,6 +228,40 @@ async def test_a_node_reports_that_it_leads_only_after_the_replay():
 
 
 @run
+async def test_a_node_leads_only_after_it_has_applied_the_entries_beyond_its_stored_commit_index():
+    machine = Gated()
+    machine.gate.clear()
+    entries = [raft.Entry(1, 1, b"acknowledged")]
+    storage = raft.MemoryStorage(voters=[1], hard_state=raft.HardState(1, 1, 0), entries=entries)
+    node = aio.Node(raft.Config(id=1), storage=storage, apply=machine.apply, tick_seconds=TICK)
+    async with node:
+        await until(lambda: node.status().commit > 1)
+        transfer = asyncio.ensure_future(node.transfer_leader(1))
+        await ticks(node, 2)
+        assert (node.is_leader, transfer.done()) == (False, False)
+        machine.gate.set()
+        await transfer
+        assert (node.is_leader, machine.log) == (True, [b"acknowledged"])
+
+
+@run
+async def test_a_node_without_apply_returns_the_members_after_a_change():
+    async def drive():
+        async for ready in node:
+            node.storage.persist(ready)
+            for entry in ready.committed:
+                if entry.conf_change() is not None:
+                    node.raw().apply_conf_change(entry)
+
+    storage = raft.MemoryStorage(voters=[1])
+    async with aio.Node(raft.Config(id=1), storage=storage, tick_seconds=TICK) as node:
+        driver = asyncio.ensure_future(drive())
+        await node.read_index()
+        assert (await node.add_learner(2)).learners == (2,)
+        driver.cancel()
+
+
+@run
 async def test_leadership_moves_to_a_new_voter_that_applies_the_change_late():
     async with Members() as group:
         joiner = await group.start(4)

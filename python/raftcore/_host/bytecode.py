@@ -54,6 +54,20 @@ def assigned_to_arguments(function: object) -> frozenset[str]:
     )
 
 
+def passes_self(method: object) -> bool:
+    """Whether the method uses `self` for more than its attributes, as in `track(self)`."""
+    if (code := _code(method)) is None or code.co_argcount == 0:
+        return False
+    steps = (it for it in dis.get_instructions(code) if it.opname != "EXTENDED_ARG")
+    for it, after in pairwise(steps):
+        loaded = it.argrepr.split(", ") if "LOAD_" in it.opname else []
+        if after.opname in ("LOAD_ATTR", "LOAD_METHOD", "STORE_ATTR"):
+            loaded = loaded[:-1]
+        if code.co_varnames[0] in loaded:
+            return True
+    return False
+
+
 def does_nothing(function: object) -> bool:
     """Whether the function's body uses no names at all, as with `pass` or `return None`."""
     code = _code(function)

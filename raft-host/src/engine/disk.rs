@@ -104,17 +104,15 @@ impl Disk {
         let given = options.members.iter().filter(|(id, _)| **id != host.0);
         let given = given.map(|(_, address)| address.as_str()).chain([address]);
         let mut addresses: Vec<&str> = given.filter(|it| !it.is_empty()).collect();
-        if options.cluster.is_some() {
-            let is_new = |given: &&str| unnamed_at.iter().all(|old| old != given);
-            if !unnamed_at.is_empty() && !others.is_empty() && addresses.iter().all(is_new) {
-                HostRecords::write_name_refused(&records)?;
-                folder.sync()?;
-                return Err(Failure::NamedCopy);
-            }
+        let has_moved = addresses.iter().all(|given| unnamed_at.iter().all(|old| old != given));
+        if options.cluster.is_some() && has_moved && !unnamed_at.is_empty() && !others.is_empty() {
+            HostRecords::write_name_refused(&records)?;
+            folder.sync()?;
+            return Err(Failure::NamedCopy);
         }
-        // An operator who starts without a name after that refusal says that this is no copy. The
-        // next start may then have the name, even if the addresses change at each start.
-        if options.cluster.is_some() || was_name_refused {
+        // An operator who moves the host without a name after that refusal says that this is no
+        // copy. The next start may then have the name, even if the addresses change at each start.
+        if options.cluster.is_some() || was_name_refused && has_moved {
             addresses.clear();
         }
         if unnamed_at != addresses {

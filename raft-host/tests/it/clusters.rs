@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use raftcore_host::{ErrorKind, Host};
 
-use crate::support::Cluster;
+use crate::support::{Cluster, free_address};
 
 #[test]
 fn a_new_cluster_is_not_disturbed_when_old_hosts_dial_an_address_it_reuses() {
@@ -136,4 +136,20 @@ fn a_host_whose_address_changes_at_each_start_gets_its_name_as_the_error_advises
     }
     start(None).unwrap();
     start(Some("named")).unwrap();
+}
+
+#[test]
+fn a_named_copy_is_still_refused_after_the_operator_has_gone_back_to_the_old_address() {
+    let mut cluster = Cluster::founded(&[1]);
+    cluster.start_new(2);
+    cluster.add(1, 2);
+    for _ in 0..2 {
+        cluster.stop(2);
+        let mut options = cluster.options(2);
+        options.members.clear();
+        options.listen = Some(free_address());
+        options.cluster = Some("copy".to_owned());
+        assert!(Host::open(cluster.path(2), &options).is_err());
+        cluster.start(2);
+    }
 }

@@ -36,21 +36,31 @@ def run_again(hook: Callable[..., object], value: Any, *rest: Any, needed: Colle
 
 
 def assigned_by(hook: Any, kind: type) -> set[str]:
-    """Return the attributes that `hook` assigns: directly, through other methods of its class, or
-    through the global functions that these name."""
+    """Return the attributes that `hook` assigns, directly or through other methods of its class."""
     names: set[str] = set()
-    methods: list[object] = [getattr(hook, "__wrapped__", hook)]
+    for method in _methods(hook, kind):
+        names |= bytecode.assigned_by(method) | _set_by_name(method)
+    return names
+
+
+def assigned_by_helpers(hook: Any, kind: type) -> set[str]:
+    """Return the attributes that `hook` may assign through the global functions that it names.
+    They may belong to another argument of such a function, so their absence is no error."""
+    names: set[str] = set()
+    for method in filter(bytecode.passes_self, _methods(hook, kind)):
+        for helper in filter(_is_own_code, map(method.__globals__.get, method.__code__.co_names)):
+            names |= bytecode.assigned_to_arguments(helper) | _set_by_name(helper)
+    return names
+
+
+def _methods(hook: Any, kind: type) -> list[FunctionType]:
+    """Return `hook`, and the methods of its class that it names directly or indirectly."""
+    methods = list(filter(_is_own_code, [getattr(hook, "__wrapped__", hook)]))
     # `methods` grows during this iteration.
     for method in methods:
-        if _is_own_code(method):
-            code = method.__code__
-            names |= bytecode.assigned_by(method) | _set_by_name(method)
-            called = [vars(base).get(name) for base in kind.__mro__ for name in code.co_names]
-            methods += (it for it in called if type(it) is FunctionType and it not in methods)
-            for helper in filter(_is_own_code, map(method.__globals__.get, code.co_names)):
-                # A global function often assigns to other objects too, such as a counter.
-                names |= bytecode.assigned_to_arguments(helper) | _set_by_name(helper)
-    return names
+        called = [vars(base).get(it) for base in kind.__mro__ for it in method.__code__.co_names]
+        methods += (it for it in filter(_is_own_code, called) if it not in methods)
+    return methods
 
 
 def _is_own_code(function: object) -> TypeGuard[FunctionType]:
