@@ -465,7 +465,8 @@ class Node:
     async def wait_for_leader(self) -> int:
         """Wait until this node knows a leader and return it. Use asyncio.timeout for a limit.
 
-        A call that has to wait also waits until the node has replayed its stored log.
+        A call that has to wait also waits until the node has replayed the entries that it knew to
+        be committed at its start. If the node itself leads, that is its whole stored log.
         """
         while (leader := self.leader) is None:
             self._open_to_wait()

@@ -296,7 +296,23 @@ class WithHelper:
         index_seat(self)
 
 
-@pytest.mark.parametrize("base", [Indexed, Frozen, Inheriting, Delegating, WithHelper])
+def check_and_index(seat, limit):
+    if seat.seat > limit:
+        raise ValueError("large")
+    object.__setattr__(seat, "row", seat.seat // 10)
+
+
+class WithHelperOfMethod:
+    def __post_init__(self):
+        self.prepare()
+
+    def prepare(self):
+        check_and_index(self, 100)
+
+
+@pytest.mark.parametrize(
+    "base", [Indexed, Frozen, Inheriting, Delegating, WithHelper, WithHelperOfMethod]
+)
 def test_a_newly_added_derived_attribute_is_computed_for_old_values(base):
     define = partial(dataclasses.make_dataclass, "Seat", [("seat", int)], frozen=base is Frozen)
     old = define(namespace={"__post_init__": lambda self: None})
@@ -447,6 +463,36 @@ def test_what_a_helper_assigns_is_neither_stored_nor_required(monkeypatch):
     assert plain[4][0] == ["record", "WithAdoptedPart", {"place": [1]}, {}, {}, []]
     monkeypatch.setenv("SOLD_OUT", "yes")
     assert codec.decode(plain).place == Place(1)
+
+
+def flag_if_large(place):
+    if place.row > 100:
+        place.is_large = True
+
+
+def flag(place):
+    place.is_large = True
+
+
+def flag_unless_small(place):
+    if place.row <= 100:
+        return
+    place.is_large = True
+
+
+@pytest.mark.parametrize(
+    "hook",
+    [
+        lambda self: flag_if_large(self),  # noqa: PLW0108
+        lambda self: flag_unless_small(self),  # noqa: PLW0108
+        lambda self: flag(self) if self.row > 100 else None,
+    ],
+)
+def test_decoding_adds_no_attribute_that_a_helper_assigns_only_sometimes(hook):
+    kind = dataclasses.make_dataclass("Seat", [("row", int)], namespace={"__post_init__": hook})
+    value = kind(5)
+    value.row = 505
+    assert vars(read_by(kind, value)) == {"row": 505}
 
 
 def test_a_struct_field_can_be_renamed_with_its_old_name():

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection
 from types import FunctionType
-from typing import Any, TypeGuard
+from typing import Any
 
 from .. import bytecode
 
@@ -38,38 +38,31 @@ def run_again(hook: Callable[..., object], value: Any, *rest: Any, needed: Colle
 def assigned_by(hook: Any, kind: type) -> set[str]:
     """Return the attributes that `hook` assigns, directly or through other methods of its class."""
     names: set[str] = set()
-    for method in _methods(hook, kind):
-        names |= bytecode.assigned_by(method) | _set_by_name(method)
+    methods: list[object] = [getattr(hook, "__wrapped__", hook)]
+    # `methods` grows during this iteration.
+    for method in methods:
+        if isinstance(method, FunctionType) and not str(method.__module__).startswith("pydantic."):
+            code = method.__code__
+            names |= bytecode.assigned_by(method)
+            if any("setattr" in name for name in code.co_names):
+                names.update(it for it in code.co_consts if type(it) is str and it.isidentifier())
+            called = [vars(base).get(name) for base in kind.__mro__ for name in code.co_names]
+            methods += (it for it in called if type(it) is FunctionType and it not in methods)
     return names
 
 
 def assigned_by_helpers(hook: Any, kind: type) -> set[str]:
-    """Return the attributes that `hook` may assign through the global functions that it names.
-    They may belong to another argument of such a function, so their absence is no error."""
+    """Return the attributes that `hook` always assigns through global functions. Stored values do
+    not list these names, so one that is assigned only sometimes could not be told from a new one.
+    """
     names: set[str] = set()
-    for method in filter(bytecode.passes_self, _methods(hook, kind)):
-        for helper in filter(_is_own_code, map(method.__globals__.get, method.__code__.co_names)):
-            names |= bytecode.assigned_to_arguments(helper) | _set_by_name(helper)
-    return names
-
-
-def _methods(hook: Any, kind: type) -> list[FunctionType]:
-    """Return `hook`, and the methods of its class that it names directly or indirectly."""
-    methods = list(filter(_is_own_code, [getattr(hook, "__wrapped__", hook)]))
+    methods: list[object] = [getattr(hook, "__wrapped__", hook)]
     # `methods` grows during this iteration.
     for method in methods:
-        called = [vars(base).get(it) for base in kind.__mro__ for it in method.__code__.co_names]
-        methods += (it for it in filter(_is_own_code, called) if it not in methods)
-    return methods
-
-
-def _is_own_code(function: object) -> TypeGuard[FunctionType]:
-    return type(function) is FunctionType and not str(function.__module__).startswith("pydantic.")
-
-
-def _set_by_name(function: FunctionType) -> set[str]:
-    """Return the strings that the function may pass to `setattr`."""
-    code = function.__code__
-    if not any("setattr" in name for name in code.co_names):
-        return set()
-    return {it for it in code.co_consts if type(it) is str and it.isidentifier()}
+        if isinstance(method, FunctionType):
+            functions, attributes = bytecode.always_called(method)
+            for helper in map(method.__globals__.get, functions):
+                names |= bytecode.always_assigned(helper)
+            called = [vars(base).get(name) for base in kind.__mro__ for name in attributes]
+            methods += (it for it in called if type(it) is FunctionType and it not in methods)
+    return names
