@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 
@@ -91,28 +90,25 @@ type CodeError struct {
 	Code int32
 	// Text is a human-readable description of the error.
 	Text string
-	// The sentinel error that this error wraps, or nil.
+	// The sentinel error or the error of the application's own storage, or both, or nil.
 	is error
-	// The error that the application's own storage has returned, or nil.
-	cause error
 }
 
 func (e *CodeError) Error() string { return "raft: " + e.Text }
 
-// Unwrap returns the sentinel error that [errors.Is] matches, or else the error of the
-// application's own [Storage], or nil.
-func (e *CodeError) Unwrap() error { return cmp.Or(e.is, e.cause) }
-
-// Is lets [errors.Is] find the error of the application's own [Storage] beside a sentinel error.
-func (e *CodeError) Is(target error) bool { return e.cause != nil && errors.Is(e.cause, target) }
-
-// As does the same for [errors.As].
-func (e *CodeError) As(target any) bool { return e.cause != nil && errors.As(e.cause, target) }
+// Unwrap returns the error that [errors.Is] matches, or nil.
+func (e *CodeError) Unwrap() error { return e.is }
 
 // withCause attaches the error of the application's own storage to the failure that it has caused.
 func withCause(err error, storage *capi.Storage) error {
-	if e, ok := err.(*CodeError); ok && (e.Code == capi.StatusStorage || e.is == ErrFaulted) {
-		e.cause = storage.LastFailure()
+	e, ok := err.(*CodeError)
+	cause := storage.LastFailure()
+	switch {
+	case !ok || cause == nil:
+	case e.Code == capi.StatusStorage:
+		e.is = cause
+	case e.Code == capi.StatusFaulted:
+		e.is = errors.Join(ErrFaulted, cause)
 	}
 	return err
 }

@@ -5,8 +5,11 @@
 
 #include <raftcore/state_machine.hpp>
 
+#include <array>
 #include <cstring>
+#include <optional>
 #include <type_traits>
+#include <utility>
 
 namespace raftcore::detail {
 
@@ -65,23 +68,16 @@ inline void warn_of_half(const char *name, function_kind kind, const char *other
                  name, other, other);
 }
 
-/// Warns of a class that has only some of the three functions. The same mistake is not reported
-/// twice in a row, as for many groups of one class.
 inline void warn_of_half_durable(function_kind persist, function_kind persisted,
-                                 function_kind is_durable, bool says_so = false) noexcept
+                                 function_kind is_durable) noexcept
 {
-    static std::atomic<int> last_kinds{-1};
-    const bool has_neither = says_so && persist == function_kind::inherited && persisted == persist;
-    const int kinds = int(persist) | int(persisted) << 2 | int(is_durable) << 4 | has_neither << 6;
-    if (last_kinds.exchange(kinds) == kinds) return;
     warn_of_unpaired("persist", persist, "is_durable", is_durable);
     warn_of_half("persist", persist, "persisted", persisted);
     warn_of_half("persisted", persisted, "persist", persist);
-    if (has_neither)
-        std::fputs("raftcore: the state machine says that it is durable, but has no persist and "
-                   "no persisted: override both\n",
-                   stderr);
 }
+
+/// What check_functions has just found on this thread, so that the opening does not repeat it.
+inline thread_local std::optional<std::array<function_kind, 3>> reported_kinds;
 
 // host::open_group gets only a pointer to the base class, and must not call a function merely to
 // see whether it is overridden. So it compares virtual tables, where their layout is the plain one
@@ -119,14 +115,24 @@ function_kind kind_in(const state_machine &machine, Function state_machine::*fun
     return is_same ? function_kind::inherited : function_kind::overriding;
 }
 
-/// Like warn_of_half_durable, for the class of `machine`. It misses a class in a shared library
-/// that has its own hidden copies of the default functions.
+/// Warns if the class of `machine` has only some of the functions of a durable state machine. Many
+/// groups of one class get one warning. It misses a class in a shared library that has its own
+/// hidden copies of the default functions.
 inline void check_durable_functions(const state_machine &machine) noexcept
 {
-    if (!has_plain_tables) return;
-    warn_of_half_durable(kind_in(machine, &state_machine::persist),
-                         kind_in(machine, &state_machine::persisted),
-                         kind_in(machine, &state_machine::is_durable), machine.is_durable());
+    static std::atomic<const char *> last_table{nullptr};
+    const auto reported = std::exchange(reported_kinds, std::nullopt);
+    if (!has_plain_tables || last_table.exchange(address_at(&machine)) == address_at(&machine))
+        return;
+    const function_kind persist = kind_in(machine, &state_machine::persist);
+    const function_kind persisted = kind_in(machine, &state_machine::persisted);
+    const function_kind is_durable = kind_in(machine, &state_machine::is_durable);
+    if (reported != std::array{persist, persisted, is_durable})
+        warn_of_half_durable(persist, persisted, is_durable);
+    if (persist == function_kind::inherited && persisted == persist && machine.is_durable())
+        std::fputs("raftcore: the state machine says that it is durable, but has no persist and "
+                   "no persisted: override both\n",
+                   stderr);
 }
 
 #define RAFTCORE_CHECK_FUNCTION(name) \
@@ -153,6 +159,7 @@ template <class Machine> void check_functions() noexcept
     RAFTCORE_CHECK_FUNCTION(state_digest);
     warn_of_unpaired("on_deadline", on_deadline, "next_deadline", next_deadline);
     warn_of_half_durable(persist, persisted, is_durable);
+    reported_kinds = std::array{persist, persisted, is_durable};
 }
 
 #undef RAFTCORE_CHECK_FUNCTION
