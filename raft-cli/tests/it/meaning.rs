@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 use std::thread::sleep;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::support::{Site, Text, wait_for};
 
@@ -119,6 +119,12 @@ fn adding_ends_with_an_unknown_outcome_if_the_host_keeps_refusing() {
         let ran = site.until_it(&add, |ran| ran.errors.contains(cause));
         ran.says(&format!("Host {host} was added to group 1."));
         assert!(ran.code == 4 && !ran.errors.contains("not accepted"));
+        // A replacement still fails as soon as the host refuses, long before its timeout.
+        let began = Instant::now();
+        let address = site.address(machine);
+        let replace = format!("members replace 2 {host} {host} {address} --timeout 100");
+        site.expect(4, &replace).says(cause);
+        assert!(began.elapsed() < Duration::from_secs(100));
     }
 }
 

@@ -2,7 +2,8 @@ package capi
 
 // This file recognises the membership changes that a snapshot has overtaken. The library can tell
 // that by an entry's index, but the API of etcd's raft passes a change without its entry. Without
-// the index, the library skips a change only until the snapshot is stored.
+// the index, the library skips a change only until the apply work is answered or its Ready is
+// advanced. Programs for etcd's raft may apply it later.
 
 import (
 	"hash/crc32"
