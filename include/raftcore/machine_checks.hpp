@@ -115,9 +115,9 @@ function_kind kind_in(const state_machine &machine, Function state_machine::*fun
     return is_same ? function_kind::inherited : function_kind::overriding;
 }
 
-/// Warns if the class of `machine` has only some of the functions of a durable state machine. Many
-/// groups of one class get one warning. It misses a class in a shared library that has its own
-/// hidden copies of the default functions.
+/// Warns if the class of `machine` has only some of the functions of a durable state machine.
+/// Groups of one class that are opened in a row get one warning. It misses a class in a shared
+/// library that has its own hidden copies of the default functions.
 inline void check_durable_functions(const state_machine &machine) noexcept
 {
     static std::atomic<const char *> last_table{nullptr};

@@ -1,6 +1,7 @@
 """Tests that values stored through a codec stay readable later, and after their class or the
 raftcore release changes."""
 
+import contextlib
 import dataclasses
 import enum
 import inspect
@@ -11,7 +12,7 @@ import time
 from collections import deque, namedtuple
 from datetime import UTC, datetime
 from decimal import Decimal
-from functools import partial
+from functools import partial, wraps
 from typing import Annotated, Generic, Literal, TypeVar
 from uuid import uuid4
 
@@ -480,9 +481,22 @@ def flag_unless_small(place):
     place.is_large = True
 
 
+def flag_if_known(place):
+    with contextlib.suppress(KeyError):
+        place.is_large = {505: True}[place.row]
+
+
+@wraps(flag)
+def decorated_flag(place):
+    if place.row > 100:
+        flag(place)
+
+
 @pytest.mark.parametrize(
     "hook",
     [
+        lambda self: flag_if_known(self),  # noqa: PLW0108
+        lambda self: decorated_flag(self),  # noqa: PLW0108
         lambda self: flag_if_large(self),  # noqa: PLW0108
         lambda self: flag_unless_small(self),  # noqa: PLW0108
         lambda self: flag(self) if self.row > 100 else None,

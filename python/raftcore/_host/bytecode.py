@@ -39,7 +39,10 @@ def assigned_by(function: object) -> frozenset[str]:
 
 
 def _certain_steps(code: CodeType) -> list[dis.Instruction]:
-    """Return the instructions that every call runs unless it raises."""
+    """Return the instructions that every call runs unless it raises. Return none if the code has a
+    `try` or `with`, which can skip instructions without a jump."""
+    if any(it.opname == "PUSH_EXC_INFO" for it in dis.get_instructions(code)):
+        return []
     steps: list[dis.Instruction] = []
     skipped_until = 0
     for it in dis.get_instructions(code):
@@ -54,7 +57,10 @@ def _certain_steps(code: CodeType) -> list[dis.Instruction]:
 
 def _uses_of_first_argument(function: object) -> list[tuple[dis.Instruction, dis.Instruction]]:
     """Return the instructions before and after each certain use of the first argument."""
-    if (code := _code(function)) is None or code.co_argcount == 0:
+    # A decorator may call the function only sometimes.
+    if hasattr(function, "__wrapped__") or (code := _code(function)) is None:
+        return []
+    if code.co_argcount == 0:
         return []
     steps = _certain_steps(code)
     uses: list[tuple[dis.Instruction, dis.Instruction]] = []
