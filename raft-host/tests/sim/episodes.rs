@@ -45,8 +45,8 @@ pub(crate) struct FailedCall {
     pub(crate) began: u64,
     /// Whether it is a write that began before the last commands of an overload had expired.
     pub(crate) is_behind_overload: bool,
-    /// Whether a job on its host has taken more than an election timeout since the fault began.
-    pub(crate) follows_slow_job: bool,
+    /// By host: whether a job has taken more than an election timeout since the fault began.
+    pub(crate) follows_slow_job: [bool; HOSTS],
 }
 
 impl Simulator {
@@ -200,14 +200,16 @@ impl Simulator {
             is_behind_overload: feature == Feature::Overload
                 && access == Access::Write
                 && began < from,
-            follows_slow_job: self.hosts[host].slow_job_ends > episode.began,
+            follows_slow_job: std::array::from_fn(|host| {
+                self.hosts[host].slow_job_ends > episode.began
+            }),
         };
         self.note_disruptions(group);
         let progress = &self.progress[group];
         let applied = |host: usize| self.hosts[host].status(group).map(|it| it.applied);
         let lags = applied(host) < self.leader(group).and_then(applied);
         let is_excused = allowed::spans_election(&call, progress)
-            || allowed::is_set_back(&call, progress.last_unready[host])
+            || allowed::needs_member_set_back(&call, host, progress)
             || allowed::is_sent_while_behind(&call, progress.last_unready[host], lags)
             || allowed::lacks_majority_with_space(self, error)
             || allowed::is_overtaken_without_majority(self, error)

@@ -137,13 +137,21 @@ pub(crate) mod allowed {
         progress.leader_changed >= call.began
     }
 
-    /// A call may fail on a member that a slow job has set back, if the member was not ready during
-    /// the call.
+    /// A call may fail if it needs a member that a slow job has set back, and that was not ready
+    /// during the call. It needs its own `host`, and a majority. Seed 4000253 shows the second case.
     ///
     /// > host-guarantees.md: slow or hung state machine | Not ready after 1; its own calls may time
     /// > out.
-    pub(crate) const fn is_set_back(call: &FailedCall, last_unready: u64) -> bool {
-        call.follows_slow_job && last_unready >= call.began
+    /// > host-guarantees.md: If the other voters are no majority without that follower, the calls
+    /// > of all members wait for it, and may time out.
+    pub(crate) fn needs_member_set_back(
+        call: &FailedCall,
+        host: usize,
+        progress: &Progress,
+    ) -> bool {
+        let is_set_back =
+            |host: usize| call.follows_slow_job[host] && progress.last_unready[host] >= call.began;
+        is_set_back(host) || progress.is_in_each_majority(is_set_back)
     }
 
     /// A write that waited behind an overload may time out on a member that was not ready, or that

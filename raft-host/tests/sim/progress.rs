@@ -34,6 +34,14 @@ pub(crate) struct Progress {
     pub(crate) last_unready: [u64; HOSTS],
 }
 
+impl Progress {
+    /// Whether each healthy, connected majority has a host that `matches`.
+    pub(crate) fn is_in_each_majority(&self, matches: impl Fn(usize) -> bool) -> bool {
+        let mut majorities = (0..1 << HOSTS).filter(|&set| self.majority_since[set].is_some());
+        majorities.all(|set| hosts_in(set).any(&matches))
+    }
+}
+
 /// Iterates over the hosts in the bit set `set`.
 pub(crate) fn hosts_in(set: usize) -> impl Iterator<Item = usize> + Clone {
     (0..HOSTS).filter(move |host| set >> host & 1 == 1)
