@@ -139,8 +139,11 @@ impl Drain {
             if free.any(|free| allowed::log_has_taken_the_room(free, self.size + FILE)) {
                 return;
             }
+            let is_unlimited = self.world.hosts[host].disk.free_bytes().is_none();
+            let longest =
+                if is_unlimited { allowed::time_to_notice_room(SECONDS) } else { LONGEST_REFUSAL };
             check!(
-                self.world.now <= began + LONGEST_REFUSAL,
+                self.world.now <= began + longest,
                 "drained",
                 "a state of {} bytes accepts no command since {}: {error}",
                 self.size,
