@@ -9,13 +9,22 @@ from raftcore.sqlite import Database
 
 
 class Stock(Database):
-    migrations = ("CREATE TABLE stock (item TEXT PRIMARY KEY, count INTEGER CHECK (count >= 0))",)
+    migrations = (
+        """
+        PRAGMA raftcore_rules = 2;
+        CREATE TABLE stock (
+            item TEXT PRIMARY KEY,
+            count INTEGER CHECK (count >= 0),
+            changed TEXT DEFAULT CURRENT_TIMESTAMP
+        );
+        """,
+    )
 
     def apply(self, command: tuple[str, int], at: raftcore.At) -> int:
         item, change = command
         row = self.db.execute("SELECT count FROM stock WHERE item = ?", (item,)).fetchone()
         count: int = (row[0] if row else 0) + change
-        self.db.execute("REPLACE INTO stock VALUES (?, ?)", (item, count))
+        self.db.execute("REPLACE INTO stock (item, count) VALUES (?, ?)", (item, count))
         return count
 
 

@@ -1,9 +1,9 @@
 """Replicated SQLite. Start `sql.py ID ADDRESS...` once for each address.
 
 Each line of standard input is one SQL statement, and is answered with the resulting rows. All
-members must have the same version of SQLite. In a statement that writes, `now()` is the group's
-time in seconds since 1970. Do not use the largest rowid, 2**63 - 1: SQLite then picks random
-rowids, and the members diverge.
+members must have the same version of SQLite. In a statement that writes, `datetime('now')` is the
+group's time, and `now()` is that time in seconds since 1970. Do not use the largest rowid,
+2**63 - 1: SQLite then picks random rowids, and the members diverge.
 """
 
 import argparse
@@ -23,7 +23,7 @@ Rows = list[tuple[Any, ...]]
 class Sql(Database):
     """A database without a fixed schema, whose commands are the clients' statements."""
 
-    migrations = ("",)
+    migrations = ("", "PRAGMA raftcore_rules = 2;")
 
     def __init__(self, path: Path) -> None:
         super().__init__(path)
@@ -63,6 +63,10 @@ def main(id: int, addresses: list[str], snapshot_entries: int | None) -> None:
     )
     with database, host:
         group = host.group(database)
+        if database.version_in_force < len(database.migrations):
+            # This needs all members, so it succeeds on the last one that starts.
+            with suppress(raftcore.NotAccepted, raftcore.OutcomeUnknown):
+                group.upgrade()
         for sql in filter(None, map(str.strip, sys.stdin)):
             try:
                 print(answer(group, sql), flush=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import logging
 import shutil
 import sqlite3
 from collections.abc import Callable, Generator, Sequence
@@ -13,24 +14,27 @@ from typing import Any, BinaryIO, Self
 
 from ._errors import Rejected, UsageError
 from ._host.native import At, _is_in_callback
-from ._host.sqlite_guard import GuardedConnection, is_bad_value, is_fault_of_machine
-from ._host.state_machine import StateMachine, log_warning
+from ._host.sqlite import migrations
+from ._host.sqlite.connection import GuardedConnection
+from ._host.sqlite.errors import is_bad_value
+from ._host.state_machine import StateMachine
 
 __all__ = ["Database"]
 
 _MISSING = ("no such table", "no such column", "table ")
-_ADDED_BY_SUBCLASS = ("no such function", "no such collation", "no such module")
 
 
 class Database(StateMachine):
     """A state machine in the SQLite file `path`. Each member needs its own file.
 
     Set `migrations` to a list of SQL scripts. The first creates the schema; `Group.upgrade` runs
-    the later ones, once and in order. Implement `apply` with the connection `db`.
+    the later ones, once and in order. Implement `apply` with the connection `db`. After a migration
+    with the line `PRAGMA raftcore_rules = 2;`, writes can use the date and random functions.
 
     A command that raises Rejected or violates a constraint is rejected, and leaves no change. Any
     other exception stops this member. Only commands and `on_deadline` can write, and they cannot
-    commit. Close the database after its host, with `close` or a `with` statement.
+    commit. `on_version` cannot write: put its changes into the migration. Close the database after
+    its host, with `close` or a `with` statement.
     """
 
     migrations: Sequence[str]
@@ -44,7 +48,7 @@ class Database(StateMachine):
             raise TypeError("remove machine_version: for a new version, append to migrations")
         if str(path) in ("", ":memory:"):
             raise ValueError("a Database needs a file: in a test, use a temporary folder")
-        _try_out(self.migrations)
+        migrations.try_on_empty_database(self.migrations)
         self._raftcore_path = Path(path).absolute()
         self._raftcore_path.parent.mkdir(parents=True, exist_ok=True)
         _check_is_ours(self._raftcore_path)
@@ -65,7 +69,7 @@ class Database(StateMachine):
         return self._raftcore_version
 
     def close(self) -> None:
-        """Close the connection."""
+        """Close the connection. If the host is running a statement on it, wait for that first."""
         self._raftcore_db.close()
 
     def __enter__(self) -> Self:
@@ -82,6 +86,9 @@ class Database(StateMachine):
         """Begin the transaction, and return the mark in the table `raft_mark`."""
         self._raftcore_is_hosted = _is_in_callback()
         db = self._raftcore_db
+        logging.getLogger("raftcore").info(
+            "%s uses SQLite %s", self._raftcore_path, sqlite3.sqlite_version
+        )
         try:
             db._begin()
         except sqlite3.OperationalError as error:
@@ -147,12 +154,10 @@ class Database(StateMachine):
         return digests
 
     def _raftcore_apply(self, command: Any, at: At) -> Any:
-        with self._raftcore_db._change():
+        with self._raftcore_db._change(at):
             try:
                 return self.apply(command, at)
-            except Rejected as rejection:
-                if is_fault_of_machine(rejection.__context__):
-                    raise RuntimeError(f"SQLite failed: {rejection.__context__}") from rejection
+            except Rejected:
                 raise
             except Exception as error:
                 if is_bad_value(error):
@@ -165,7 +170,7 @@ class Database(StateMachine):
                 raise
 
     def _raftcore_on_deadline(self, at: At) -> None:
-        with self._raftcore_db._change():
+        with self._raftcore_db._change(at):
             self.on_deadline(at)
 
     def _raftcore_on_version(self, version: int) -> None:
@@ -175,28 +180,25 @@ class Database(StateMachine):
     def _raftcore_before_restore(self, version: int) -> None:
         """Do not migrate a state that is about to be replaced: old rows could make that fail."""
 
+    def _raftcore_upgrade_trial(self) -> Callable[[Any], None] | None:
+        return _try_upgrade if self._raftcore_version < len(self.migrations) else None
+
     def _raftcore_migrate(self, version: int) -> None:
         for number in range(self._raftcore_version + 1, version + 1):
-            _run_migration(self._raftcore_db, number, self.migrations[number - 1])
+            migrations.run(self._raftcore_db, number, self.migrations[number - 1])
             self._raftcore_version = number
 
     def _raftcore_load(self, replacement: Path | str | None) -> None:
         """Take over the stored state, or that of another SQLite file."""
         db = self._raftcore_db
         if replacement:
-            db._abandon()
-            with closing(sqlite3.connect(replacement)) as source:
-                source.backup(db)
-            db._begin()
-        done = db._query("SELECT number, script FROM raft_migrations ORDER BY number")
-        for (number, script), own in zip(done, self.migrations, strict=False):
-            if script.decode().split() != own.split():
-                log_warning(
-                    f"migration {number} was changed after it ran, so the members may diverge: "
-                    "change it back, and append a script"
-                )
-        self._raftcore_version = len(done)
+            db._replace_by(replacement)
+        self._raftcore_version = migrations.load(db, self.migrations)
         self._raftcore_migrate(1)
+
+
+def _try_upgrade(database: Database) -> None:
+    migrations.try_on_rows(database._raftcore_db, database.migrations, database._raftcore_version)
 
 
 @contextmanager
@@ -218,23 +220,3 @@ def _check_is_ours(path: Path) -> None:
         raise ValueError(
             f"{path} has data that is not replicated: use a new file, and load the data by commands"
         )
-
-
-def _run_migration(db: GuardedConnection, number: int, script: str) -> None:
-    try:
-        db._migrate(number, script)
-    except (sqlite3.Error, Rejected) as error:
-        cure = "" if is_fault_of_machine(error) else "; correct that script, and restart"
-        raise ValueError(f"migration {number} failed: {error}{cure}") from error
-
-
-def _try_out(migrations: Sequence[str]) -> None:
-    """Run the migrations on an empty database. In an upgrade, a mistake would stop all members."""
-    with closing(GuardedConnection(":memory:")) as db:
-        db._begin()
-        try:
-            for number, script in enumerate(migrations, 1):
-                _run_migration(db, number, script)
-        except ValueError as error:
-            if not str(error.__cause__).startswith(_ADDED_BY_SUBCLASS):
-                raise

@@ -4,53 +4,13 @@ import io
 import sqlite3
 import threading
 import tracemalloc
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack
 
 import pytest
+from sqlite_support import SCHEMA, Scripted, committed, query, simulate, sql, started
 
 import raftcore as raft
-from raftcore.sqlite import Database
-from raftcore.testing import Simulation, SimulationFailure
-
-SCHEMA = """
-    CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, n CHECK (n >= 0), note DEFAULT 'a;b');
-    CREATE TABLE child (parent REFERENCES t);
-    CREATE VIEW dice AS SELECT random();
-    CREATE TRIGGER copy AFTER INSERT ON child BEGIN UPDATE t SET n = n + 1; END; -- done
-"""
-
-
-class Scripted(Database):
-    """A command is Python code."""
-
-    migrations = (SCHEMA,)
-
-    def apply(self, command, at):
-        names = {"db": self.db, "raft": raft, "sqlite3": sqlite3, "result": None}
-        exec(command, names)
-        return names["result"]
-
-
-def sql(*statements):
-    return "\n".join(f"result = db.execute({it!r}).fetchall()" for it in statements)
-
-
-def query(group, statement):
-    return group.read(lambda machine: machine.db.execute(statement).fetchall())
-
-
-def committed(path, statement):
-    with closing(sqlite3.connect(path)) as other:
-        return other.execute(statement).fetchall()
-
-
-@contextmanager
-def started(folder, kind=Scripted):
-    with (
-        kind(folder / "db") as machine,
-        raft.Host(folder / "log", id=1, members={1: "127.0.0.1:0"}) as host,
-    ):
-        yield host.group(machine)
+from raftcore.testing import SimulationFailure
 
 
 @pytest.fixture
@@ -211,10 +171,6 @@ class Migrated(Scripted):
         self.told = version
 
 
-def simulate(folder, kinds, **options):
-    return Simulation(lambda id: kinds[id](folder / str(id)), pass_member=True, **options)
-
-
 def test_an_upgrade_that_skips_a_version_runs_each_migration_once(tmp_path):
     kinds = dict.fromkeys((1, 2, 3), Scripted)
     with simulate(tmp_path, kinds) as simulation:
@@ -264,6 +220,9 @@ def test_a_migration_that_fails_on_the_rows_can_be_corrected(tmp_path):
     class Orphans(Families):
         migrations = (Families.migrations[0], "DELETE FROM parent")
 
+        def _raftcore_upgrade_trial(self):
+            """Make no trial, like the tool's `upgrade`."""
+
     with started(tmp_path, Orphans) as group:
         group.propose(sql("INSERT INTO parent VALUES (1)", "INSERT INTO child VALUES (1)"))
         with pytest.raises(raft.RaftError, match=r"foreign key of the table child; correct that"):
@@ -293,7 +252,7 @@ def test_a_command_that_needs_a_later_migration_says_so(tmp_path):
     ("script", "reason"),
     [
         ("ALTER TABLE missing ADD COLUMN n", "no such table"),
-        ("BEGIN; DELETE FROM t; COMMIT", "owns the transaction"),
+        ("BEGIN; DELETE FROM t; ROLLBACK", "owns the transaction"),
         ("UPDATE t SET n = unixepoch()", "at.time"),
         ("CREATE TABLE u (n DEFAULT CURRENT_DATE)", "at.time"),
         ("UPDATE t SET n = 'open", "unrecognized token"),

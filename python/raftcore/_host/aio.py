@@ -350,7 +350,8 @@ class Group(Generic[_Machine_co]):
 
     async def upgrade(self, *, timeout: float | None = None) -> int:
         """Raise the group's state machine version to the one that `machine_version` reports, and
-        return the active version."""
+        return the active version. A `raftcore.sqlite.Database` first tries its migrations, and may
+        raise SQLite's error."""
         version: int = await self._native.upgrade(timeout=timeout)
         return version
 

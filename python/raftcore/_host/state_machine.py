@@ -165,6 +165,10 @@ class StateMachine:
     def _raftcore_before_restore(self, version: int) -> None:
         self._raftcore_on_version(version)
 
+    def _raftcore_upgrade_trial(self) -> Callable[[Any], None] | None:
+        """Return the read function that `upgrade` runs first, directly after `persist`."""
+        return None
+
 
 def overrides(machine: StateMachine, name: str) -> bool:
     return getattr(type(machine), name) is not getattr(StateMachine, name) or name in vars(machine)

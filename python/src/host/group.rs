@@ -12,7 +12,7 @@ use raftcore_host::binding;
 use super::calls::Caller;
 use super::mailbox::{_Mailbox, Returned};
 use super::status::{GroupStatus, Verification};
-use super::{arguments, backups};
+use super::{arguments, backups, upgrade};
 use crate::common::fork::ForkSafe;
 use crate::common::parking::ParkAtExit;
 
@@ -313,10 +313,13 @@ impl Group {
     /// returns the active version. Raises NotAccepted if a member supports only an older version,
     /// or does not respond. After the upgrade, no member can be downgraded to an application that
     /// supports only an older version.
+    ///
+    /// A `raftcore.sqlite.Database` first tries its pending migrations on this member's rows. If
+    /// they fail, the call raises SQLite's error, and changes nothing. `timeout` applies once
+    /// before that trial and once after it, and does not limit the trial.
     #[pyo3(signature = (*, timeout=None))]
     fn upgrade(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
-        let group = self.handle(timeout)?;
-        self.caller.call(py, |callback| group.upgrade_with(callback), |py, it| it?.into_py_any(py))
+        upgrade::upgrade(py, self.handle(timeout)?, &self.caller)
     }
 
     /// Compares the members' states at the same log index. Commands wait while a member computes

@@ -19,6 +19,7 @@ mod simulation;
 mod status;
 mod streams;
 mod thread;
+mod upgrade;
 mod wrong_thread;
 
 use std::sync::Arc;

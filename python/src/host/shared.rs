@@ -56,6 +56,11 @@ impl Shared {
         drop(earlier);
     }
 
+    /// Returns the state machine, unless its group was closed.
+    pub(super) fn object(&self, py: Python<'_>) -> Option<Py<PyAny>> {
+        lock(&self.object).as_ref().map(|object| object.clone_ref(py))
+    }
+
     pub(super) fn format_version(&self) -> u32 {
         self.format_version.load(Ordering::Relaxed)
     }
@@ -72,7 +77,7 @@ impl Shared {
     /// Runs a read function. Its result is encoded before the next command can change the state.
     pub(super) fn read(&self, function: &Py<PyAny>) -> ForkSafe<PyResult<Vec<u8>>> {
         let read = |py: Python<'_>| {
-            let object = lock(&self.object).as_ref().map(|object| object.clone_ref(py));
+            let object = self.object(py);
             let closed = || plain_error("StoppedError", "the group of this handle was closed");
             if let Some(last_read) = &self.last_read {
                 let states = py.import("raftcore.testing._states")?;

@@ -1,7 +1,8 @@
 //! Extra functions for the language bindings. They are not part of the public API.
 
 use crate::api::group::Group;
-use crate::engine::OperationKind;
+use crate::engine::{OperationKind, Reader};
+use crate::runtime::calls::Callback;
 pub use crate::runtime::calls::number_of;
 use crate::runtime::pending::Pending;
 pub use crate::runtime::stack::{raise_stack_size, thread_for_program};
@@ -12,6 +13,13 @@ use crate::types::options::Options;
 pub fn report_failed_task(group: &Group, term: u64) {
     let resign = OperationKind::Resign { term, has_failed: true };
     drop(Pending::of(|callback| group.start(resign, callback)));
+}
+
+/// Starts a linearizable read that runs `read` after the state machine's `persist`, with no command
+/// in between. So the open transaction of a database is empty, and `read` may roll it back.
+pub fn read_after_persist(group: &Group, read: Box<dyn FnOnce() + Send>, callback: Callback) {
+    let reader = Reader::AfterPersist(group.link.confine_read(read));
+    group.start(OperationKind::Read { reader, min_index: None }, callback);
 }
 
 /// Cancels the call with this [number](number_of), if it is a read or only waits for a condition.

@@ -7,6 +7,7 @@ Run tools/python-env first. Options such as `-k sql` are passed to unittest.
 import ast
 import json
 import shutil
+import subprocess
 import sys
 import unittest
 from pathlib import Path
@@ -14,7 +15,7 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
 
-from processes import ClusterTest, free_addresses, free_port, request, wait_until
+from processes import PATIENCE_SECONDS, ClusterTest, free_addresses, free_port, request, wait_until
 
 ROOT = Path(__file__).resolve().parents[3]
 PYTHON = ROOT / "target/python-env/bin/python"
@@ -86,8 +87,9 @@ class Sql(ClusterTest):
         create = "CREATE TABLE IF NOT EXISTS t (n CHECK (n >= 0), at)"
         self.assertEqual(self.cluster[1].call(create), "[]")
         for wrong in (
-            "INSERT INTO t VALUES (random(), 0)",
-            "INSERT INTO t VALUES (0, CURRENT_TIMESTAMP)",
+            "INSERT INTO t VALUES (0, sqlite_version())",
+            "INSERT INTO t VALUES (0, datetime('now', 'localtime'))",
+            "PRAGMA foreign_keys = OFF",
             "INSERT OR FAIL INTO t VALUES (0, 0), (-1, 0)",
             "INSERT OR ROLLBACK INTO t VALUES (-1, 0)",
             "CREATE TEMP TABLE u (n)",
@@ -97,6 +99,8 @@ class Sql(ClusterTest):
             "nonsense",
         ):
             self.assertRegex(self.cluster[2].call(wrong), "^Rejected", wrong)
+        dated = "INSERT INTO t VALUES (10e6, CURRENT_TIMESTAMP || random())"
+        self.assertEqual(self.cluster[2].call(dated), "[]")
         acknowledged: set[int] = set()
         numbers = iter(range(1, 10**6))
 
@@ -127,6 +131,41 @@ class Sql(ClusterTest):
         self.assertEqual(len(stored), len(set(stored)))
         self.assertLessEqual(acknowledged, set(stored))
         self.assertNotIn(0, stored)
+
+    def test_members_with_different_zones_and_clocks_agree(self) -> None:
+        shim = self.cluster.folder / "other_day.so"
+        source = Path(__file__).with_name("other_day.c")
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", shim, source], check=True)
+
+        def start(zones: tuple[str, ...], days: tuple[int, ...]) -> None:
+            for id, zone, ahead in zip(IDS, zones, days, strict=True):
+                env = {"TZ": zone, "DAYS_AHEAD": str(ahead), "LD_PRELOAD": str(shim)}
+                self.cluster.start(id, PYTHON, SQL, id, *self.addresses, env=env)
+
+        def ask_all(sql: str) -> set[str]:
+            return {self.cluster[id].call(sql) for id in IDS}
+
+        def check_agreement() -> set[str]:
+            self.assertEqual(len(ask_all("SELECT date('now')")), 3)
+            self.assertEqual(len(ask_all("SELECT time(0, 'unixepoch', 'localtime')")), 3)
+            rows = ask_all("SELECT * FROM t")
+            self.assertEqual(len(rows), 1)
+            verify = (PYTHON.with_name("raftcore"), "verify", self.cluster.folder / "sql-1/log")
+            subprocess.run(verify, check=True, capture_output=True, timeout=PATIENCE_SECONDS)
+            return rows
+
+        start(("UTC0", "EAST-9", "WEST+7"), (0, 400, -30))
+        create = "CREATE TABLE IF NOT EXISTS t (due, n, at DEFAULT CURRENT_TIMESTAMP)"
+        self.assertEqual(ask_all(create), {"[]"})
+        insert = "INSERT INTO t (due, n) VALUES (date('now', '+1 month'), random())"
+        self.assertEqual(ask_all(insert), {"[]"})
+        rows = check_agreement()
+        # No member has a snapshot. So without its database, each replays the whole log.
+        self.cluster.kill(*IDS)
+        for file in self.cluster.folder.glob("sql-*/data.sqlite*"):
+            file.unlink()
+        start(("WEST+3", "UTC0", "EAST-5"), (9, -9, 90))
+        self.assertEqual(check_agreement(), rows)
 
 
 class Migrations(ClusterTest):

@@ -54,7 +54,8 @@ pub(crate) enum Task {
     /// persisted with its state.
     Recall,
     Apply(Box<Application>),
-    Read(ReadBatch),
+    /// Runs reads. With a mark, it first calls `persist`.
+    Read(ReadBatch, Option<Vec<u8>>),
     /// Calls the state machine's `persist`. If `freezes` is set, also requests a point-in-time copy
     /// of the state for the snapshot that follows.
     Persist {
@@ -78,7 +79,10 @@ pub(crate) enum Task {
 pub(crate) enum Output {
     Recalled,
     Applied(Box<Application>),
-    Read,
+    Read {
+        /// The result of `persist`, if that was called.
+        is_durable: Option<bool>,
+    },
     Persisted {
         is_durable: bool,
     },
@@ -160,7 +164,7 @@ impl Task {
         match self {
             Self::Recall => Method::Persisted,
             Self::Apply(_) => Method::Apply,
-            Self::Read(_) => Method::Read,
+            Self::Read(..) => Method::Read,
             Self::Persist { .. } => Method::Persist,
             Self::Save(_) => Method::Save,
             Self::Digest { .. } => Method::StateDigest,
@@ -252,9 +256,10 @@ impl Machine {
                 self.program.persist(&mark).map_err(Failure::NotRestored)?;
                 Output::Restored
             }
-            Task::Read(batch) => {
+            Task::Read(batch, mark) => {
+                let is_durable = mark.map(|mark| self.persist(&mark)).transpose()?;
                 batch.run(&**self.program);
-                return Ok(Output::Read);
+                return Ok(Output::Read { is_durable });
             }
             Task::Persist { mark, freezes } => {
                 let is_durable = self.persist(&mark)?;

@@ -111,7 +111,8 @@ impl Running {
             && let Some(batch) = self.calls.reads.next_batch()
         {
             self.work.has_read_last = true;
-            return Some(Task::Read(batch));
+            let mark = batch.needs_persist().then(|| self.mark(context));
+            return Some(Task::Read(batch, mark));
         }
         let batches = self.may_apply().then(|| self.take_batches(context));
         let batches = batches.filter(|batches| !batches.is_empty())?;
@@ -157,7 +158,10 @@ impl Running {
         self.machine = Some(machine);
         match output? {
             Output::Recalled => {}
-            Output::Read => self.calls.reads.on_batch_done(&mut context.out),
+            Output::Read { is_durable } => {
+                self.calls.reads.on_batch_done(&mut context.out);
+                is_durable.map_or(Ok(()), |is_durable| self.on_persisted(is_durable))?;
+            }
             Output::Applied(application) => {
                 self.on_applied(*application, context)?;
                 let interval = context.settings.options.persist_interval;

@@ -22,6 +22,8 @@ pub enum Reader {
     Function(Box<dyn FnOnce() + Send>),
     /// The result is the index of the last applied command.
     Index,
+    /// Like `Function`, but no command is applied between a call of `persist` and the closure.
+    AfterPersist(Box<dyn FnOnce() + Send>),
 }
 
 impl std::fmt::Debug for Reader {
@@ -57,6 +59,10 @@ impl ReadBatch {
         Self(Arc::new(Mutex::new(Progress { waiting: queries.into(), running: None, answers })))
     }
 
+    pub(crate) fn needs_persist(&self) -> bool {
+        lock(&self.0).waiting.iter().any(|query| matches!(query.reader, Reader::AfterPersist(_)))
+    }
+
     pub(super) fn run(&self, machine: &dyn StateMachine) {
         let mut answer = Vec::new();
         loop {
@@ -69,7 +75,7 @@ impl ReadBatch {
             drop(progress);
             answer = match next.reader {
                 Reader::Query(query) => machine.read(&query),
-                Reader::Function(read) => {
+                Reader::Function(read) | Reader::AfterPersist(read) => {
                     machine.run_read_function(read);
                     Vec::new()
                 }

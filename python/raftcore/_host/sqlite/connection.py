@@ -1,0 +1,274 @@
+"""The connection of a `raftcore.sqlite.Database`. It owns the transaction, and keeps the rules."""
+
+from __future__ import annotations
+
+import sqlite3
+import threading
+from collections.abc import Callable, Generator
+from contextlib import closing, contextmanager, suppress
+from pathlib import Path
+from typing import Any
+from weakref import WeakSet
+
+from ..._errors import Rejected
+from ..native import At
+from . import errors, rules
+from .cursors import GuardedCursor, guarded
+from .functions import Functions
+
+_DEFINITIONS = (
+    sqlite3.SQLITE_CREATE_TABLE,
+    sqlite3.SQLITE_ALTER_TABLE,
+    sqlite3.SQLITE_CREATE_TRIGGER,
+)
+
+
+class GuardedConnection(sqlite3.Connection):
+    """Keeps one transaction open between commits, which is read-only outside `_change`."""
+
+    def __init__(self, path: Path | str) -> None:
+        # The host calls one method at a time, but from several threads. SQLite asks the authorizer
+        # only when it prepares a statement, so a cached statement would escape the rules.
+        super().__init__(path, isolation_level=None, check_same_thread=False, cached_statements=0)
+        super().executescript(f"""
+            PRAGMA page_size = 4096;
+            PRAGMA journal_mode = WAL;
+            PRAGMA journal_size_limit = 67108864;
+            PRAGMA synchronous = FULL;
+            PRAGMA temp_store = {"DEFAULT" if _has_temporary_folder() else "MEMORY"};
+        """)
+        self._is_trusted = self._has_new_schema = self._has_second_rules = False
+        self._has_changes = False
+        self._functions = Functions()
+        # Why the authorizer has refused a statement. SQLite says only "not authorized".
+        self._refusal: str | None = None
+        # A fault of this machine in a write. The transaction may then differ from other members'.
+        self._failure: BaseException | None = None
+        # The cursors whose statements may be unfinished.
+        self._cursors: WeakSet[GuardedCursor] = WeakSet()
+        # Held during each call of SQLite. `sqlite3` crashes if the connection closes meanwhile.
+        self._lock = threading.RLock()
+        self._calls = 0
+        self.set_authorizer(self._authorize)
+
+    def cursor(self, factory: Any = GuardedCursor) -> Any:
+        is_class = isinstance(factory, type) and issubclass(factory, sqlite3.Cursor)
+        return super().cursor(guarded(factory) if is_class else factory)
+
+    def execute(self, sql: str, parameters: Any = (), /) -> sqlite3.Cursor:
+        return super().cursor(GuardedCursor).execute(sql, parameters)
+
+    def executemany(self, sql: str, parameters: Any, /) -> sqlite3.Cursor:
+        return super().cursor(GuardedCursor).executemany(sql, parameters)
+
+    def executescript(self, script: str, /) -> sqlite3.Cursor:
+        return super().cursor(GuardedCursor).executescript(script)
+
+    def backup(self, target: sqlite3.Connection, **options: Any) -> None:
+        # `sqlite3` would wait forever for the end of the transaction.
+        if self.in_transaction:
+            raise sqlite3.NotSupportedError(f"this connection is in a transaction: {rules.EXPORT}")
+        super().backup(target, **options)
+
+    def close(self) -> None:
+        """Close the connection, after a statement that another thread is running."""
+        with self._lock:
+            if self._calls:
+                raise sqlite3.ProgrammingError("a running statement cannot close its connection")
+            super().close()
+            self._functions.close()
+
+    def _call(self, method: Callable[..., Any], arguments: tuple[object, ...]) -> Any:
+        """Call a cursor's method. Note a failure before the application can hide it."""
+        with self._lock:
+            self._calls += 1
+            try:
+                return method(*arguments)
+            except (sqlite3.Error, MemoryError) as error:
+                self._note(error)
+                self._explain(error)
+                raise
+            finally:
+                self._calls -= 1
+
+    def _note(self, error: BaseException) -> None:
+        if self._functions.position is not None and errors.is_fault_of_machine(error):
+            self._failure = self._failure or error
+
+    def _explain(self, error: BaseException) -> None:
+        """Replace SQLite's text if it does not give the reason, or add the cure."""
+        refusal = self._refusal or self._functions.refusal
+        self._refusal = self._functions.refusal = None
+        if refusal and errors.is_bad_statement(error):
+            error.args = (refusal,)
+        if self._functions.position is not None:
+            return
+        if str(error).startswith(("cannot VACUUM", rules.NOT_MAIN)):
+            error.args = (f"{error}: {rules.EXPORT}",)
+        elif errors.code(error) == sqlite3.SQLITE_READONLY:
+            error.args = (
+                f"{error}: a read or `on_version` cannot write; use a command or migration",
+            )
+
+    @contextmanager
+    def _rows(self, sql: str, *values: object) -> Generator[sqlite3.Cursor]:
+        """Run one of raftcore's own statements, to which neither the rules nor the application's
+        factories apply. Texts are returned as `bytearray`, because they may be invalid UTF-8."""
+        with self._lock:
+            text_factory, self.text_factory = self.text_factory, bytearray
+            self._is_trusted = True
+            try:
+                with closing(sqlite3.Cursor(self)) as cursor:
+                    yield cursor.execute(sql, values)
+            finally:
+                self._is_trusted, self.text_factory = False, text_factory
+
+    def _query(self, sql: str, *values: object) -> list[Any]:
+        with self._rows(sql, *values) as rows:
+            return rows.fetchall()
+
+    def _run(self, *statements: str) -> None:
+        """Run own statements. An unfinished cursor would block them, or keep the WAL growing."""
+        with self._lock:
+            while self._cursors:
+                self._cursors.pop()._raftcore_end()
+            self._is_trusted = True
+            try:
+                for statement in statements:
+                    sqlite3.Cursor(self).execute(statement)
+            finally:
+                self._is_trusted = False
+
+    def _begin(self, *, has_foreign_keys: bool = True) -> None:
+        """Open the transaction. It holds the write lock, so that no other program can write."""
+        self._run(
+            f"PRAGMA foreign_keys = {has_foreign_keys}",
+            "PRAGMA query_only = OFF",
+            "BEGIN IMMEDIATE",
+            "CREATE TABLE IF NOT EXISTS raft_mark (id INTEGER PRIMARY KEY, bytes BLOB)",
+            "CREATE TABLE IF NOT EXISTS raft_migrations (number INTEGER PRIMARY KEY, script)",
+            "PRAGMA query_only = ON",
+        )
+        self._has_changes, self._failure = False, None
+
+    def _commit(self, mark: bytes | None, *, has_foreign_keys: bool = True) -> None:
+        """Commit, and open the next transaction. Without a mark, a restart discards the file."""
+        with self._change(0):
+            self._query("REPLACE INTO raft_mark VALUES (1, ?)", mark)
+        self._run("COMMIT")
+        self._begin(has_foreign_keys=has_foreign_keys)
+
+    def _abandon(self) -> None:
+        """Undo all since the last commit. Nothing more can be written until `_begin`."""
+        if self.in_transaction:
+            self._run("ROLLBACK")
+
+    def _replace_by(self, path: Path | str) -> None:
+        """Replace the contents by those of another SQLite file."""
+        self._abandon()
+        with self._lock, closing(sqlite3.connect(path)) as source:
+            source.backup(self)
+        self._begin()
+
+    def _use_rules(self, *, are_second: bool) -> None:
+        if are_second == self._has_second_rules:
+            return
+        self._reload_schema()
+        # SQLite's own functions cannot be brought back. So after a trial of the switch, the
+        # replacements stay, and must accept the same schemas as those did.
+        with self._lock:
+            self._functions.install(self, allows_index=not are_second)
+        self._has_second_rules = are_second
+
+    def _reload_schema(self) -> None:
+        """Have the next statement read the schema and its statistics, as a new connection would."""
+        self._run("PRAGMA writable_schema = RESET")
+
+    @contextmanager
+    def _change(self, position: At | int) -> Generator[None]:
+        """Allow writes, for a command, a timer, or the migration with this number. Rejected undoes
+        them, and any other exception abandons the transaction."""
+        # The write gives `lastrowid` and `changes()` the same value on all members.
+        reset = "REPLACE INTO raft_mark VALUES (0, NULL)"
+        self._in_transaction("PRAGMA query_only = OFF", reset, "SAVEPOINT raft_mark")
+        self._has_changes, self._has_new_schema, self._refusal = True, False, None
+        self._functions.position, self._functions.draws = position, 0
+        try:
+            yield
+            if self._has_new_schema and not self._failure:
+                self._check_schema()
+            self._in_transaction("RELEASE raft_mark")
+        except Rejected as rejection:
+            # A blob and a cursor from `sqlite3.Cursor(db)` bypass `_call`.
+            handled = rejection.__context__
+            while handled is not None:
+                self._note(handled)
+                handled = handled.__context__
+            self._in_transaction("ROLLBACK TO raft_mark", "RELEASE raft_mark")
+            raise
+        except BaseException as error:
+            self._explain(error)
+            self._abandon()
+            raise
+        finally:
+            self._functions.position = None
+            self._run("PRAGMA query_only = ON")
+
+    def _in_transaction(self, *statements: str) -> None:
+        if self._failure:
+            self._abandon()
+            reason = str(self._failure) or "out of memory"
+            raise RuntimeError(f"SQLite failed: {reason}") from self._failure
+        if not self.in_transaction:
+            raise RuntimeError(rules.NO_TRANSACTION)
+        self._run(*statements)
+
+    def _check_schema(self) -> None:
+        """Raise Rejected for the parts of a definition that the authorizer is not asked about."""
+        for name, sql in self._query("SELECT name, sql FROM sqlite_master WHERE sql NOT NULL"):
+            if found := rules.NEEDS_OWN_TRANSACTION.search(sql):
+                raise Rejected(f"many commands share a transaction: remove {found[0].decode()}")
+            defaults = "SELECT dflt_value FROM pragma_table_xinfo(?) WHERE dflt_value NOT NULL"
+            is_table = sql.startswith(b"CREATE TABLE")
+            for (default,) in self._query(defaults, name.decode()) if is_table else ():
+                self._refusal = None
+                # A default may also be a bare word, which is no valid expression.
+                with self._lock, suppress(sqlite3.DatabaseError):
+                    sqlite3.Cursor(self).execute(f"EXPLAIN SELECT {default.decode()}")
+                if self._refusal:
+                    raise Rejected(self._refusal)
+
+    def _authorize(
+        self, action: int, first: str | None, second: str | None, schema: str | None, _: object
+    ) -> int:
+        if self._is_trusted:
+            return sqlite3.SQLITE_OK
+        self._has_new_schema |= action in _DEFINITIONS
+        refusal = self._why_refused(action, (first or "").lower(), (second or "").lower(), schema)
+        if refusal:
+            self._refusal = refusal
+            return sqlite3.SQLITE_DENY
+        return sqlite3.SQLITE_OK
+
+    def _why_refused(self, action: int, first: str, second: str, schema: str | None) -> str | None:
+        position = self._functions.position
+        if action == sqlite3.SQLITE_PRAGMA:
+            needs_foreign_keys = self._has_second_rules and isinstance(position, At)
+            return rules.refusal_of_pragma(first, second, needs_foreign_keys=needs_foreign_keys)
+        if not self.in_transaction:
+            return rules.NO_TRANSACTION
+        is_changing = position is not None
+        if action == sqlite3.SQLITE_FUNCTION and is_changing:
+            return rules.refusal_of_function(second, has_second_rules=self._has_second_rules)
+        return rules.refusal_of_action(action, first, second, schema, is_changing=is_changing)
+
+
+def _has_temporary_folder() -> bool:
+    """Whether SQLite can write temporary files. Each large command needs one for its savepoint."""
+    # The empty name is a temporary database, which gets a file once it outgrows its cache.
+    with closing(sqlite3.connect("")) as db:
+        try:
+            db.executescript("PRAGMA cache_size = 1; CREATE TABLE t AS SELECT zeroblob(100000)")
+        except sqlite3.OperationalError:
+            return False
+    return True

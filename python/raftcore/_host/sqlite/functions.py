@@ -1,0 +1,130 @@
+"""Replaces SQLite's date and random functions by ones that give the same results on all members."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import sqlite3
+from datetime import UTC, datetime
+from functools import partial
+from typing import Any
+
+from ..native import At
+
+_DATE_FUNCTIONS = ("date", "time", "datetime", "julianday", "unixepoch", "strftime", "timediff")
+# SQLite calls these for the keywords of the same name.
+_KEYWORDS = {"current_date": "date", "current_time": "time", "current_timestamp": "datetime"}
+REPLACED = frozenset((*_DATE_FUNCTIONS, *_KEYWORDS, "random", "randomblob"))
+
+# Which arguments are time values. The later ones are modifiers.
+_TIME_VALUES = {"strftime": range(1, 2), "timediff": range(2)}
+_FIRST_ONLY = range(1)
+_SUBSECOND = ("subsec", "subsecond")
+
+LOCAL_TIME = "'localtime' and 'utc' depend on the machine: in a write, pass an offset instead"
+_NO_TIME = (
+    "a migration has no time, but a statement, default, check or trigger asks for 'now': give the "
+    "column a fixed value, create the trigger afterwards, or write the rows in a command"
+)
+
+
+class Functions:
+    """The replacements for one connection.
+
+    SQLite keeps them alive, unseen by the garbage collector. So they must not refer to the
+    connection, or it would never be collected.
+    """
+
+    def __init__(self) -> None:
+        # What is running: a command or timer, the migration with this number, or else a read.
+        self.position: At | int | None = None
+        # How often it has asked for random bytes.
+        self.draws = 0
+        # Why a function has failed. `sqlite3` discards the exception.
+        self.refusal: str | None = None
+        # The replacements hide SQLite's own functions, so they call those on a second connection.
+        self._plain = sqlite3.connect(":memory:", check_same_thread=False)
+
+    def close(self) -> None:
+        self._plain.close()
+
+    def install(self, db: sqlite3.Connection, *, allows_index: bool) -> None:
+        """`allows_index` is whether indexes and generated columns may use the date functions."""
+        for name in filter(self._exists, _DATE_FUNCTIONS):
+            count = 2 if name == "timediff" else -1
+            db.create_function(name, count, partial(self._date, name), deterministic=allows_index)
+        for keyword, name in _KEYWORDS.items():
+            db.create_function(keyword, 0, partial(self._date, name))
+        db.create_function("random", 0, self._random)
+        db.create_function("randomblob", 1, self._randomblob)
+
+    def _exists(self, name: str) -> bool:
+        """Whether this version of SQLite has the function."""
+        try:
+            self._call(name, [None, None])
+        except sqlite3.OperationalError:
+            return False
+        return True
+
+    def _call(self, name: str, arguments: list[Any]) -> Any:
+        marks = ",".join("?" * len(arguments))
+        return self._plain.execute(f"SELECT {name}({marks})", arguments).fetchone()[0]
+
+    def _date(self, name: str, *given: Any) -> Any:
+        arguments = list(given)
+        if self.position is not None:
+            self._replace_clock(arguments, _TIME_VALUES.get(name, _FIRST_ONLY))
+        return self._call(name, arguments)
+
+    def _replace_clock(self, arguments: list[Any], time_values: range) -> None:
+        if len(arguments) == time_values.start:
+            arguments.append("now")
+        words = [_word(argument) for argument in arguments]
+        if "localtime" in words[time_values.stop :] or "utc" in words[time_values.stop :]:
+            raise self._refuse(LOCAL_TIME)
+        for place, word in enumerate(words):
+            if place in time_values and (word == "now" or word in _SUBSECOND):
+                arguments[place] = self._now()
+                # As a time value, 'subsec' is short for 'now' with that modifier.
+                if word in _SUBSECOND and len(time_values) == 1:
+                    arguments.append(word)
+
+    def _now(self) -> str:
+        if not isinstance(self.position, At):
+            raise self._refuse(_NO_TIME)
+        now = datetime.fromtimestamp(self.position.time, UTC)
+        return now.replace(tzinfo=None).isoformat(timespec="milliseconds")
+
+    def _refuse(self, reason: str) -> ValueError:
+        self.refusal = reason
+        return ValueError(reason)
+
+    def _random(self) -> int:
+        # Like SQLite, never return -2**63, for which `abs` fails.
+        return max(int.from_bytes(self._draw(8), "big", signed=True), 1 - 2**63)
+
+    def _randomblob(self, size: Any) -> bytes:
+        (size,) = self._plain.execute("SELECT CAST(? AS INTEGER)", (size,)).fetchone()
+        size = max(size or 0, 1)
+        if size > self._plain.getlimit(sqlite3.SQLITE_LIMIT_LENGTH):
+            raise OverflowError  # `sqlite3` turns this into SQLITE_TOOBIG.
+        return self._draw(size)
+
+    def _draw(self, size: int) -> bytes:
+        """Return random bytes. Replays and mixed releases need this rule to stay as it is."""
+        match self.position:
+            case None:
+                return os.urandom(size)
+            case At(term=term, index=index):
+                seed = f"command {term} {index}"
+            case number:
+                seed = f"migration {number}"
+        self.draws += 1
+        return hashlib.shake_256(f"{seed} {self.draws}".encode()).digest(size)
+
+
+def _word(argument: Any) -> str:
+    """The argument as SQLite compares it with words such as 'now': up to a NUL, in any case."""
+    if isinstance(argument, bytes):
+        argument = argument.decode("latin-1")
+    return argument.partition("\0")[0].lower() if isinstance(argument, str) else ""

@@ -1,0 +1,138 @@
+"""Runs and tries a database's migrations. The table `raft_migrations` has those that have run."""
+
+from __future__ import annotations
+
+import re
+import sqlite3
+from collections.abc import Iterator, Sequence
+from contextlib import closing
+
+from ..._errors import Rejected
+from ..state_machine import log_warning
+from . import errors, rules
+from .connection import GuardedConnection
+
+# The row of `raft_migrations` with this number says that the second rules are in force.
+_SWITCH_ROW = 0
+
+_ADDED_BY_SUBCLASS = ("no such function", "no such collation", "no such module")
+
+_COMMENT = r"--[^\n]*|/\*.*?(?:\*/|\Z)"
+_SEMICOLON_OR_TEXT = re.compile(
+    rf"""; | '[^']*'? | "[^"]*"? | `[^`]*`? | \[[^\]]*\]? | {_COMMENT}""", re.VERBOSE | re.DOTALL
+)
+
+
+def _statement(pattern: str) -> re.Pattern[str]:
+    """A space in `pattern` stands for any white space, comments and byte order marks."""
+    gap = rf"(?:[\s\ufeff]|{_COMMENT})*+"
+    return re.compile(f" (?:{pattern}) ;".replace(" ", gap), re.IGNORECASE | re.DOTALL)
+
+
+_SWITCH = _statement("PRAGMA raftcore_rules = 2")
+# What dumps and tools write around a schema. Newer shells write the last two for AUTOINCREMENT.
+_NEEDLESS = _statement(
+    "BEGIN (DEFERRED|IMMEDIATE|EXCLUSIVE)? (TRANSACTION)?"
+    "|(COMMIT|END) (TRANSACTION)?"
+    "|PRAGMA writable_schema = (ON|OFF)"
+    r"|CREATE TABLE IF NOT EXISTS sqlite_sequence \( name , seq \)"
+)
+
+
+def load(db: GuardedConnection, scripts: Sequence[str]) -> int:
+    """Put the stored rules in force, and return the number of migrations that have run."""
+    done = dict(db._query("SELECT number, script FROM raft_migrations"))
+    db._use_rules(are_second=done.pop(_SWITCH_ROW, None) is not None)
+    for number, own in enumerate(scripts, 1):
+        if number in done and done[number].decode().split() != own.split():
+            log_warning(
+                f"migration {number} was changed after it ran, so the members may diverge: "
+                "change it back, and append a script"
+            )
+    return len(done)
+
+
+def run(db: GuardedConnection, number: int, script: str) -> None:
+    """Run a migration without foreign keys, so that it can rebuild a table. SQLite changes that
+    setting only between transactions."""
+    try:
+        db._commit(None, has_foreign_keys=False)
+        _execute(db, number, script)
+        db._commit(None)
+    except (sqlite3.Error, Rejected) as error:
+        is_machine = db._failure or errors.is_fault_of_machine(error)
+        cure = "" if is_machine else "; correct that script, and restart"
+        raise ValueError(f"migration {number} failed: {error}{cure}") from error
+
+
+def try_on_empty_database(scripts: Sequence[str]) -> None:
+    """Raise ValueError for a mistake that does not depend on the rows."""
+    with closing(GuardedConnection(":memory:")) as db:
+        db._begin()
+        try:
+            for number, script in enumerate(scripts, 1):
+                run(db, number, script)
+        except ValueError as error:
+            if not str(error.__cause__).startswith(_ADDED_BY_SUBCLASS):
+                raise
+
+
+def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> None:
+    """Run the scripts after the first `done`, and roll them back. A failure raises SQLite's error.
+
+    The host has just called `persist`, so the trial can have a transaction of its own. A savepoint
+    in the commands' transaction would not do: foreign keys would stay on and cascade, and OR
+    ROLLBACK or a full disk would undo those commands too.
+    """
+    if db._has_changes:  # The subclass's `persist` has not committed.
+        return
+    had_second_rules = db._has_second_rules
+    try:
+        db._abandon()
+        db._begin(has_foreign_keys=False)
+        for number in range(done + 1, len(scripts) + 1):
+            _try(db, number, scripts[number - 1])
+    finally:
+        db._abandon()
+        db._use_rules(are_second=had_second_rules)
+        db._begin()
+
+
+def _try(db: GuardedConnection, number: int, script: str) -> None:
+    failed = f"migration {number} fails on this member's rows, so the upgrade was not proposed"
+    try:
+        _execute(db, number, script)
+    except Rejected as rejection:
+        raise sqlite3.IntegrityError(f"{failed}: {rejection}") from None
+    except sqlite3.Error as error:
+        error.args = (f"{failed}: {error}",)
+        raise
+
+
+def _execute(db: GuardedConnection, number: int, script: str) -> None:
+    statements = [it for it in _split(script) if not _NEEDLESS.fullmatch(it)]
+    others = [it for it in statements if not _SWITCH.fullmatch(it)]
+    with db._change(number):
+        # The switch holds for the whole script, wherever it stands.
+        if len(others) < len(statements):
+            db._use_rules(are_second=True)
+            db._query("REPLACE INTO raft_migrations VALUES (?, ?)", _SWITCH_ROW, rules.SWITCH)
+        for statement in others:
+            db.execute(statement).fetchall()
+        if broken := db._query('SELECT "table" FROM pragma_foreign_key_check LIMIT 1'):
+            raise Rejected(f"it violates a foreign key of the table {broken[0][0].decode()}")
+        db._query("INSERT INTO raft_migrations VALUES (?, ?)", number, " ".join(script.split()))
+    if db._has_second_rules:
+        # A dump inserts statistics. If only restarted members read them, query plans would differ.
+        db._reload_schema()
+
+
+def _split(script: str) -> Iterator[str]:
+    """Split a script into statements. `executescript` would commit."""
+    script += ";"
+    start = 0
+    for token in _SEMICOLON_OR_TEXT.finditer(script):
+        if token[0] == ";" and sqlite3.complete_statement(script[start : token.end()]):
+            yield script[start : token.end()]
+            start = token.end()
+    yield script[start:]

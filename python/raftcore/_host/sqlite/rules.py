@@ -1,0 +1,72 @@
+"""Which of the application's SQL is refused, and why.
+
+All releases must decide each command alike. So the first rules never change, and a migration
+switches a database to the second ones: they allow the date and random functions, and refuse to
+switch foreign keys off.
+"""
+
+from __future__ import annotations
+
+import re
+import sqlite3
+
+from .functions import REPLACED
+
+SWITCH = "PRAGMA raftcore_rules = 2;"
+EXPORT = "to export a file, call `Group.snapshot`, and then `backup` on a second connection"
+NO_TRANSACTION = (
+    "the database has no open transaction: its group has not opened, or a statement such as "
+    "INSERT OR ROLLBACK has ended it"
+)
+NOT_MAIN = "temporary and attached databases are not replicated"
+
+NEEDS_OWN_TRANSACTION = re.compile(
+    rb"\b(INITIALLY\s+DEFERRED|(CONFLICT\s+|OR\s+|RAISE\s*\(\s*)ROLLBACK)\b", re.IGNORECASE
+)
+
+_LOCAL_NAMES = """total_changes sqlite_version sqlite_source_id sqlite_compileoption_get
+    sqlite_compileoption_used sqlite_offset"""
+_LOCAL_FUNCTIONS = frozenset(_LOCAL_NAMES.split())
+
+_READING_PRAGMAS = """table_info table_xinfo table_list index_list index_info foreign_key_list
+    foreign_key_check integrity_check quick_check data_version page_size page_count"""
+# `foreign_keys` has no effect inside a transaction.
+_PRAGMAS = frozenset(f"{_READING_PRAGMAS} cache_size mmap_size foreign_keys".split())
+_ON = ("on", "1", "true", "yes")
+
+
+def refusal_of_pragma(name: str, value: str, *, needs_foreign_keys: bool) -> str | None:
+    if name == "raftcore_rules":
+        return f"only a migration can switch the rules, with the line `{SWITCH}`"
+    if name == "foreign_keys" and needs_foreign_keys and value and value not in _ON:
+        return "a command cannot switch foreign keys off: rebuild a table in a migration"
+    return None if name in _PRAGMAS else f"PRAGMA {name} is not replicated"
+
+
+def refusal_of_function(name: str, *, has_second_rules: bool) -> str | None:
+    """Return why a write must not call this function, or None."""
+    if name in _LOCAL_FUNCTIONS:
+        return f"{name}() can differ between members: pass `at.time`, or a value from Python"
+    if name in REPLACED and not has_second_rules:
+        return (
+            f"{name}() can differ between members: pass `at.time`, or have a migration run "
+            f"`{SWITCH}` (for a group that exists, append that migration and call `upgrade`)"
+        )
+    return None
+
+
+def refusal_of_action(
+    action: int, first: str, second: str, schema: str | None, *, is_changing: bool
+) -> str | None:
+    """Judge the authorizer's other actions. `first` and `second` are in lower case."""
+    match action:
+        case sqlite3.SQLITE_SAVEPOINT if is_changing and second != "raft_mark":
+            return None
+        case sqlite3.SQLITE_TRANSACTION | sqlite3.SQLITE_SAVEPOINT:
+            return "raftcore owns the transaction: remove BEGIN, commit, executescript, `with db`"
+        case sqlite3.SQLITE_ATTACH | sqlite3.SQLITE_INSERT if schema != "main":
+            return NOT_MAIN
+        case _ if "raft_mark" in (first, second) or "raft_migrations" in (first, second):
+            return "the tables raft_mark and raft_migrations belong to raftcore"
+        case _:
+            return None

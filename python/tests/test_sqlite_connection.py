@@ -1,0 +1,222 @@
+"""Tests the connection of `raftcore.sqlite`: its cursors, failures, exports, and `close`."""
+
+import logging
+import os
+import sqlite3
+import subprocess
+import sys
+import threading
+from contextlib import closing, suppress
+from pathlib import Path
+
+import pytest
+from conftest import require_program
+from sqlite_support import Scripted, committed, query, sql, started
+
+import raftcore as raft
+
+
+@pytest.fixture
+def group(tmp_path):
+    with started(tmp_path) as group:
+        group.propose(sql("INSERT INTO t (n) VALUES (1), (2), (3)"))
+        yield group
+
+
+def fill_disk(group):
+    group.read(lambda machine: machine.db._run("PRAGMA max_page_count = 10"))
+
+
+# This statement fails alone, and leaves the transaction open.
+LARGE = "INSERT INTO t (n) SELECT zeroblob(100000) FROM t"
+OWN_CLASS = "type('Own', (sqlite3.Cursor,), {})"
+WRAPPED = """
+try:
+    try: {}
+    except sqlite3.Error as error: raise KeyError from error
+except KeyError: raise raft.Rejected("failed") from None
+"""
+SWALLOWED = "try: {}\nexcept Exception: pass"
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        WRAPPED.format(f"db.execute({LARGE!r})"),
+        WRAPPED.format(f"sqlite3.Cursor(db).execute({LARGE!r})"),
+        SWALLOWED.format(f"db.execute({LARGE!r})"),
+        SWALLOWED.format(f"db.execute({LARGE!r})") + "\nraise raft.Rejected('failed')",
+        SWALLOWED.format(f"db.executemany({LARGE!r}, [()])"),
+        SWALLOWED.format(f"db.cursor().execute({LARGE!r})"),
+        SWALLOWED.format(f"db.cursor(sqlite3.Cursor).executemany({LARGE!r}, [()])"),
+        SWALLOWED.format(f"db.cursor(factory={OWN_CLASS}).execute({LARGE!r})"),
+    ],
+)
+def test_a_hidden_failure_of_the_disk_stops_the_member(group, command):
+    fill_disk(group)
+    with pytest.raises(raft.OutcomeUnknown, match="disk is full"):
+        group.propose(command)
+
+
+@pytest.mark.parametrize(
+    "fetch",
+    ["list(rows)", "rows.fetchall()", "rows.fetchmany(size=3)", "[*iter(rows.fetchone, None)]"],
+)
+def test_a_failure_during_a_fetch_stops_the_member(group, fetch):
+    command = f"""
+def grow(n):
+    if n == 3: raise MemoryError
+db.create_function("grow", 1, grow)
+rows = db.cursor().execute("SELECT grow(n) FROM t")
+{SWALLOWED.format(fetch)}
+"""
+    with pytest.raises(raft.OutcomeUnknown, match="out of memory"):
+        group.propose(command)
+
+
+def test_a_hidden_failure_in_a_timer_stops_the_member(tmp_path):
+    class Timed(Scripted):
+        def next_deadline(self):
+            return self.db.execute("SELECT min(n) FROM t WHERE note = 'due'").fetchone()[0]
+
+        def on_deadline(self, at):
+            self.db.execute("UPDATE t SET note = 'done'")
+            with suppress(sqlite3.Error):
+                self.db.execute(LARGE)
+
+    with started(tmp_path, Timed) as group:
+        fill_disk(group)
+        group.propose(sql("INSERT INTO t (n, note) VALUES (1, 'due')"))
+        with pytest.raises(raft.RaftError, match="disk is full"):
+            group.wait_for_newer(1)
+
+
+def test_a_hidden_failure_in_a_migration_is_noticed(tmp_path):
+    class Hiding(Scripted):
+        migrations = (*Scripted.migrations, "INSERT INTO t (n) VALUES (1); SELECT hide()")
+
+        def hide(self):
+            with suppress(sqlite3.Error):
+                self.db.execute(LARGE)
+
+    with Hiding(tmp_path / "db") as machine:
+        machine.db.create_function("hide", 0, machine.hide)
+        machine.persisted()
+        machine.db._run("PRAGMA max_page_count = 10")
+        with pytest.raises(RuntimeError, match="disk is full"):
+            machine._raftcore_on_version(2)
+
+
+def test_a_swallowed_mistake_or_a_failed_read_stops_nobody(group):
+    for statement in ("nonsense", "COMMIT", "INSERT INTO t (n) VALUES (-1)"):
+        group.propose(SWALLOWED.format(f"db.cursor().execute({statement!r})"))
+    with pytest.raises(sqlite3.OperationalError, match="readonly"):
+        query(group, "DELETE FROM t")
+    assert group.propose(sql("SELECT count(*) FROM t")) == [(3,)]
+
+
+def test_a_kept_cursor_blocks_nothing_and_can_execute_again(group):
+    def begin(machine):
+        machine.kept = machine.db.cursor().execute("SELECT n FROM t")
+
+    group.read(begin)
+    group.propose(sql("DROP TABLE child"))
+    with pytest.raises(sqlite3.ProgrammingError, match="closed cursor"):
+        group.read(lambda machine: machine.kept.fetchall())
+    assert group.read(lambda it: it.kept.execute("SELECT min(n) FROM t").fetchall()) == [(1,)]
+    group.propose("rows = db.cursor().execute('DELETE FROM t RETURNING n'); db.kept = rows")
+    assert query(group, "SELECT * FROM t") == []
+
+
+def test_every_cursor_explains_a_refusal(group):
+    with pytest.raises(sqlite3.DatabaseError, match="belong to raftcore"):
+        group.read(lambda machine: machine.db.cursor().execute("SELECT * FROM raft_mark"))
+
+
+def test_close_waits_for_a_running_statement(group):
+    machines, order = [], []
+    group.read(machines.append)
+    closer = threading.Thread(target=lambda: (machines[0].close(), order.append("closed")))
+
+    def pause(n):
+        if n == 1:
+            closer.start()
+            closer.join(0.3)
+        order.append(n)
+
+    def read(machine):
+        machine.db.create_function("pause", 1, pause)
+        machine.db.execute("SELECT count(pause(n)) FROM t")
+
+    group.read(read)
+    closer.join()
+    assert order == [1, 2, 3, "closed"]
+
+
+def test_a_statement_cannot_close_its_connection(group):
+    def read(machine):
+        machine.db.create_function("quit", 0, machine.db.close)
+        machine.db.execute("SELECT quit() FROM t")
+
+    with pytest.raises(sqlite3.OperationalError, match="raised exception"):
+        group.read(read)
+    assert group.propose(sql("SELECT count(*) FROM t")) == [(3,)]
+
+
+def test_the_guide_s_export_works_and_the_other_ways_name_it(group, tmp_path):
+    target = tmp_path / "copy.sqlite"
+
+    def backup(machine):
+        with closing(sqlite3.connect(target)) as copy:
+            machine.db.backup(copy)
+
+    for export in (
+        backup,
+        lambda machine: machine.db.execute("VACUUM INTO ?", [str(target)]),
+        lambda machine: machine.db.execute("ATTACH ? AS copy", [str(target)]),
+    ):
+        with pytest.raises(sqlite3.Error, match="`backup` on a second connection"):
+            group.read(export)
+    group.barrier()
+    group.snapshot()
+    with (
+        closing(sqlite3.connect(tmp_path / "db")) as source,
+        closing(sqlite3.connect(target)) as to,
+    ):
+        source.backup(to)
+    assert committed(target, "SELECT n FROM t") == [(1,), (2,), (3,)]
+
+
+def test_a_member_logs_its_version_of_sqlite(tmp_path, caplog):
+    caplog.set_level(logging.INFO, "raftcore")
+    with started(tmp_path):
+        assert f"uses SQLite {sqlite3.sqlite_version}" in caplog.text
+
+
+def test_temporary_data_stays_on_disk_if_it_can(group):
+    assert group.read(lambda machine: machine.db._query("PRAGMA temp_store")) == [(0,)]
+
+
+# A mount namespace in which only the folder $1 is writable among those that SQLite tries.
+READ_ONLY = """set -e; mount --bind "$1" "$1"; shift; cd /proc
+    for it in /tmp /var/tmp /usr/tmp; do
+        if [ -d $it ]; then mount --rbind $it $it; mount -o remount,bind,ro $it; fi
+    done
+    cd /tmp; exec env -u TMPDIR -u SQLITE_TMPDIR "$@"
+"""
+LARGE_UPDATE = """
+import sys, pathlib
+from sqlite_support import sql, started
+with started(pathlib.Path(sys.argv[1])) as group:
+    group.propose(sql("INSERT INTO t (n) VALUES (zeroblob(1000000))"))
+    group.propose(sql("UPDATE t SET n = 'x' || hex(n)"))
+"""
+
+
+def test_a_large_command_needs_no_temporary_folder(tmp_path):
+    require_program("unshare")
+    unshare = ["unshare", "--map-root-user", "--mount"]
+    program = [sys.executable, "-B", "-c", LARGE_UPDATE, tmp_path]
+    environment = {**os.environ, "PYTHONPATH": str(Path(__file__).parent)}
+    command = [*unshare, "sh", "-c", READ_ONLY, "-", tmp_path, *program]
+    subprocess.run(command, env=environment, check=True, timeout=60)

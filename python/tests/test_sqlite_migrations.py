@@ -1,0 +1,185 @@
+"""Tests schemas from elsewhere as migrations, and the trial before an upgrade."""
+
+import asyncio
+import sqlite3
+import time
+
+import pytest
+from sqlite_support import SWITCH, Scripted, committed, query, sql, started, with_scripts
+
+import raftcore as raft
+from raftcore import aio
+
+# In the style of `sqlite3 .dump`, with the lines that only newer shells write.
+DUMP = """PRAGMA foreign_keys=OFF;
+BEGIN TRANSACTION;
+CREATE TABLE [order] (id INTEGER PRIMARY KEY AUTOINCREMENT, buyer REFERENCES "a;b",
+    placed DATETIME DEFAULT (CURRENT_TIMESTAMP) NOT NULL);
+INSERT INTO "order" VALUES(1,1,'2020-01-01 00:00:00');
+CREATE TABLE IF NOT EXISTS "a;b" (id INTEGER PRIMARY KEY, `note;`); -- it's a table; really
+INSERT INTO "a;b" VALUES(1,'it''s; COMMIT; PRAGMA raftcore_rules = 2;'); /* ; */
+ANALYZE sqlite_schema;
+INSERT INTO sqlite_stat1 VALUES('order','by_buyer','1000000 1000000');
+PRAGMA writable_schema=ON;
+CREATE TABLE IF NOT EXISTS sqlite_sequence(name,seq);
+DELETE FROM sqlite_sequence;
+INSERT INTO sqlite_sequence VALUES('order',41);
+CREATE TRIGGER touch AFTER UPDATE OF buyer ON [order] BEGIN
+    UPDATE [order] SET placed = DATETIME('NOW') WHERE id = new.id;
+END;
+CREATE INDEX by_buyer ON [order] (buyer);
+PRAGMA writable_schema=OFF;
+COMMIT;
+"""
+
+
+@pytest.mark.parametrize(
+    "script",
+    [SWITCH + DUMP, DUMP + SWITCH, f"\ufeff{SWITCH}\ufeff/* é */{DUMP}".replace("\n", "\r\n")],
+    ids=["first", "last", "windows"],
+)
+def test_a_dump_is_a_first_migration(tmp_path, script):
+    plans = []
+    for id in (42, 43):
+        with started(tmp_path, with_scripts(script)) as group:
+            insert = sql("INSERT INTO [order] (buyer) VALUES (1) RETURNING id")
+            assert group.propose(insert) == [(id,)]
+            assert query(group, "SELECT * FROM `a;b`") == [(1, f"it's; COMMIT; {SWITCH}")]
+            plans.append(query(group, "EXPLAIN QUERY PLAN SELECT * FROM [order] WHERE buyer = 1"))
+            group.snapshot()
+    assert plans[0] == plans[1]
+
+
+def test_a_text_with_many_semicolons_is_read_once(tmp_path, monkeypatch):
+    lengths, is_complete = [], sqlite3.complete_statement
+    monkeypatch.setattr(
+        sqlite3, "complete_statement", lambda text: lengths.append(len(text)) or is_complete(text)
+    )
+    script = f"CREATE TABLE t (n); INSERT INTO t VALUES ('{'&amp;' * 1000}')"
+    with_scripts(script)(tmp_path / "db").close()
+    assert 0 < sum(lengths) < 2 * len(script)
+
+
+FAMILY = """
+    CREATE TABLE parent (id INTEGER PRIMARY KEY, name);
+    CREATE TABLE child (parent NOT NULL REFERENCES parent ON DELETE CASCADE);
+    CREATE TABLE pet (owner NOT NULL REFERENCES parent ON DELETE SET NULL);
+"""
+ROWS = sql(
+    "INSERT INTO parent VALUES (1, 'ann'), (2, 'ann')",
+    "INSERT INTO child VALUES (1)",
+    "INSERT INTO pet VALUES (2)",
+)
+UNIQUE = "CREATE UNIQUE INDEX one ON parent (name)"
+REBUILD = """CREATE TABLE new (id INTEGER PRIMARY KEY, name NOT NULL);
+    INSERT INTO new SELECT * FROM parent; DROP TABLE parent; ALTER TABLE new RENAME TO parent;"""
+
+
+@pytest.mark.parametrize(
+    ("scripts", "reason"),
+    [
+        ([UNIQUE], "migration 2 .* UNIQUE constraint failed"),
+        (["ALTER TABLE parent ADD COLUMN age", UNIQUE], "migration 3 .* UNIQUE constraint failed"),
+        ([REBUILD + UNIQUE], "UNIQUE constraint failed"),
+        (["DELETE FROM parent WHERE id = 1"], "foreign key of the table child"),
+        (["UPDATE OR ROLLBACK parent SET id = 1"], "UNIQUE constraint failed"),
+        ([SWITCH + "UPDATE parent SET name = date('now')"], "a migration has no time"),
+    ],
+)
+def test_a_migration_that_fails_on_the_rows_is_not_proposed(tmp_path, scripts, reason):
+    with started(tmp_path, with_scripts(FAMILY, *scripts)) as group:
+        group.propose(ROWS)
+        before = group.read(Scripted.state_digest)
+        with pytest.raises(sqlite3.Error, match=reason):
+            group.upgrade()
+        assert group.read(Scripted.state_digest) == before
+        assert committed(tmp_path / "db", "SELECT count(bytes) FROM raft_mark") == [(1,)]
+        with pytest.raises(raft.Rejected, match="FOREIGN KEY"):
+            group.propose(sql("INSERT INTO child VALUES (9)"))
+        refused = "try: db.execute('SELECT date()')\nexcept sqlite3.Error as e: result = str(e)"
+        assert SWITCH in group.propose(refused)
+    # The previous program still runs, and the upgrade succeeds on corrected rows.
+    with started(tmp_path, with_scripts(FAMILY)) as group:
+        assert group.read(Scripted.state_digest) == before
+        group.propose(sql("DELETE FROM pet", "DELETE FROM parent"))
+    with started(tmp_path, with_scripts(FAMILY, *scripts)) as group:
+        assert group.upgrade() == 1 + len(scripts)
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        REBUILD,
+        "ALTER TABLE pet ADD COLUMN vet DEFAULT 1 REFERENCES parent",
+        "UPDATE parent SET id = id + 9; UPDATE child SET parent = 10; UPDATE pet SET owner = 11",
+    ],
+)
+def test_the_trial_refuses_no_script_that_would_succeed(tmp_path, script):
+    with started(tmp_path, with_scripts(FAMILY, script)) as group:
+        group.propose(ROWS)
+        assert group.upgrade() == 2
+        assert query(group, "SELECT count(*) FROM parent, child, pet") == [(2,)]
+
+
+def test_a_full_disk_in_the_trial_stops_nobody(tmp_path):
+    script = "UPDATE parent SET name = zeroblob(100000)"
+    with started(tmp_path, with_scripts(FAMILY, script)) as group:
+        group.propose(ROWS)
+        group.read(lambda machine: machine.db._run("PRAGMA max_page_count = 10"))
+        with pytest.raises(sqlite3.OperationalError, match="disk is full"):
+            group.upgrade()
+        assert group.propose(sql("SELECT name FROM parent")) == [("ann",), ("ann",)]
+
+
+def test_a_trial_of_the_switch_keeps_a_column_that_the_first_rules_allow(tmp_path):
+    day = "ALTER TABLE parent ADD COLUMN day AS (date(name))"
+    with started(tmp_path, with_scripts(FAMILY, SWITCH)) as group:
+        group.propose(sql(day))
+        with pytest.raises(sqlite3.DatabaseError, match="non-deterministic functions"):
+            group.upgrade()
+        insert = sql("INSERT INTO parent VALUES (1, '2020-01-01 12:00') RETURNING day")
+        assert group.propose(insert) == [("2020-01-01",)]
+
+
+def test_the_timeout_does_not_cut_off_a_trial(tmp_path):
+    class Slow(Scripted):
+        migrations = (FAMILY, "SELECT pause()")
+
+        def __init__(self, path):
+            super().__init__(path)
+            pauses = [0, 4]
+            self.db.create_function("pause", 0, lambda: time.sleep(pauses.pop()))
+
+    with started(tmp_path, Slow) as group:
+        group.propose(ROWS)
+        assert group.upgrade(timeout=3) == 2
+
+
+@pytest.mark.parametrize("single_thread", [False, True])
+def test_the_asyncio_upgrade_makes_the_trial_too(tmp_path, single_thread):
+    async def run(machine):
+        options = {"members": {1: "127.0.0.1:0"}, "single_thread": single_thread}
+        async with aio.Host(tmp_path / "log", id=1, **options) as host:
+            group = await host.group(machine)
+            await group.propose(ROWS)
+            with pytest.raises(sqlite3.IntegrityError, match="was not proposed"):
+                await group.upgrade()
+            await group.propose(sql("UPDATE parent SET name = id"))
+            assert await group.upgrade() == 2
+
+    with with_scripts(FAMILY, UNIQUE)(tmp_path / "db") as machine:
+        asyncio.run(run(machine))
+
+
+def test_a_write_in_on_version_names_the_cure(tmp_path):
+    class Writing(Scripted):
+        migrations = (FAMILY, "")
+
+        def on_version(self, version):
+            self.db.execute("DELETE FROM pet")
+
+    with (
+        started(tmp_path, Writing) as group,
+        pytest.raises(raft.RaftError, match="`on_version` cannot write"),
+    ):
+        group.upgrade()
