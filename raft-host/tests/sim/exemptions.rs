@@ -138,7 +138,7 @@ pub(crate) mod allowed {
     }
 
     /// A call may fail if it needs a member that a slow job has set back, and that was not ready
-    /// during the call. It needs its own `host`, and a majority. Seed 4000253 shows the second case.
+    /// during the call. It needs its own `host`, and a majority. Seed 4000253 shows the latter.
     ///
     /// > host-guarantees.md: slow or hung state machine | Not ready after 1; its own calls may time
     /// > out.

@@ -71,11 +71,13 @@ class GuardedCursor(sqlite3.Cursor):
             super().execute("")
 
 
-@lru_cache
 def guarded(kind: type[sqlite3.Cursor]) -> type[sqlite3.Cursor]:
     """Return a subclass of the application's cursor class whose `super()` calls are guarded."""
     if issubclass(GuardedCursor, kind):
         return GuardedCursor
-    return (
-        kind if issubclass(kind, GuardedCursor) else type(kind.__name__, (kind, GuardedCursor), {})
-    )
+    return kind if issubclass(kind, GuardedCursor) else _combined(kind)
+
+
+@lru_cache
+def _combined(kind: type[sqlite3.Cursor]) -> type[sqlite3.Cursor]:
+    return type(kind.__name__, (kind, GuardedCursor), {})
