@@ -28,6 +28,9 @@ impl Conditions for Simulator {
         let time = self.world.random.between(100, longest);
         if time > self.plan.timeout {
             self.hosts[host].slow_job_ends = at + time;
+            if !job.is_for_state_machine() {
+                self.hosts[host].slow_disk_job_ends = at + time;
+            }
         }
         (at + time).max(hangs_until)
     }

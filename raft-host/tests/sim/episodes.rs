@@ -43,6 +43,8 @@ struct Counts {
 pub(crate) struct FailedCall {
     pub(crate) kind: ErrorKind,
     pub(crate) began: u64,
+    /// Whether it is a write in an episode with an overload.
+    pub(crate) follows_overload: bool,
     /// Whether it is a write that began before the last commands of an overload had expired.
     pub(crate) is_behind_overload: bool,
     /// By host: whether a job has taken more than an election timeout since the fault began.
@@ -194,12 +196,12 @@ impl Simulator {
             return;
         };
         let Episode { feature, from, .. } = *episode;
+        let follows_overload = feature == Feature::Overload && access == Access::Write;
         let call = FailedCall {
             kind: error.kind,
             began,
-            is_behind_overload: feature == Feature::Overload
-                && access == Access::Write
-                && began < from,
+            follows_overload,
+            is_behind_overload: follows_overload && began < from,
             follows_slow_job: std::array::from_fn(|host| {
                 self.hosts[host].slow_job_ends > episode.began
             }),
@@ -211,6 +213,8 @@ impl Simulator {
         let is_excused = allowed::spans_election(&call, progress)
             || allowed::needs_member_set_back(&call, host, progress)
             || allowed::is_sent_while_behind(&call, progress.last_unready[host], lags)
+            || allowed::waits_for_leaders_disk(self, group, &call)
+            || allowed::is_interrupted_in_queue(self, &call)
             || allowed::lacks_majority_with_space(self, error)
             || allowed::is_overtaken_without_majority(self, error)
             || allowed::is_refused_in_queue(&call);

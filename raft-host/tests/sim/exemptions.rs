@@ -154,6 +154,25 @@ pub(crate) mod allowed {
         is_set_back(host) || progress.is_in_each_majority(is_set_back)
     }
 
+    /// A call may fail if the leader's disk took more than an election timeout for one job during
+    /// the call, such as reading the entries to send. Seed 6000323 shows that.
+    ///
+    /// > host-guarantees.md: All calls are slow, and may time out.
+    pub(crate) fn waits_for_leaders_disk(sim: &Simulator, group: usize, call: &FailedCall) -> bool {
+        sim.leader(group).is_some_and(|leader| sim.hosts[leader].slow_disk_job_ends > call.began)
+    }
+
+    /// After an overload, a write may be refused if a connection was corrupted during the call.
+    /// Seed 6000442 shows that.
+    ///
+    /// > host-guarantees.md: After an overload, the queue shrinks only as fast as the state machine
+    /// > has time to spare. Until it is empty, a short interruption can be enough to fail a command.
+    pub(crate) fn is_interrupted_in_queue(sim: &Simulator, call: &FailedCall) -> bool {
+        call.follows_overload
+            && call.kind == ErrorKind::NotAccepted
+            && sim.corrupted_at > call.began
+    }
+
     /// A write that waited behind an overload may time out on a member that was not ready, or that
     /// `lags` behind its leader. Seed 126 shows the second case.
     ///
