@@ -108,11 +108,25 @@ def test_a_hidden_failure_in_a_migration_is_noticed(tmp_path):
 
 
 def test_a_swallowed_mistake_or_a_failed_read_stops_nobody(group):
-    for statement in ("nonsense", "COMMIT", "INSERT INTO t (n) VALUES (-1)"):
-        group.propose(SWALLOWED.format(f"db.cursor().execute({statement!r})"))
+    for mistake in (
+        "db.cursor().execute('nonsense')",
+        "db.execute('INSERT INTO t (n) VALUES (-1)')",
+        "rows = db.execute('SELECT * FROM t'); db.execute('DROP TABLE child')",
+        "rows = db.execute('UPDATE t SET n = n RETURNING n'); db.execute('SAVEPOINT s')",
+        "db.set_progress_handler(lambda: True, 1); db.execute('SELECT * FROM t')",
+    ):
+        command = f"try: {mistake}\nexcept sqlite3.Error: result = 'swallowed'"
+        assert group.propose(command + "\ndb.set_progress_handler(None, 0)") == "swallowed"
     with pytest.raises(sqlite3.OperationalError, match="readonly"):
         query(group, "DELETE FROM t")
     assert group.propose(sql("SELECT count(*) FROM t")) == [(3,)]
+
+
+def test_a_rejection_for_a_lock_that_only_this_member_has_stops_it(group):
+    group.read(lambda it: setattr(it, "kept", it.db.blobopen("t", "note", 1, readonly=True)))
+    command = "try: db.execute('DROP TABLE child')\nexcept sqlite3.Error: raise raft.Rejected('no')"
+    with pytest.raises(raft.OutcomeUnknown, match="table is locked"):
+        group.propose(command)
 
 
 def test_a_kept_cursor_blocks_nothing_and_can_execute_again(group):
@@ -172,6 +186,7 @@ def test_the_guide_s_export_works_and_the_other_ways_name_it(group, tmp_path):
 
     for export in (
         backup,
+        lambda machine: list(machine.db.iterdump()),
         lambda machine: machine.db.execute("VACUUM INTO ?", [str(target)]),
         lambda machine: machine.db.execute("ATTACH ? AS copy", [str(target)]),
     ):

@@ -130,6 +130,18 @@ def test_a_read_has_the_real_clock_and_zone(machine):
     assert before <= row[0] <= time.time()
     assert row[1] == time.strftime("%F %T", time.localtime(0))
     assert len(set(machine.db.execute("VALUES (random()), (random())"))) == 2
+    machine.db.create_function("pause", 0, lambda: time.sleep(0.01))
+    twice = "SELECT julianday(), pause(), julianday()"
+    first, second = (machine.db.execute(twice).fetchone() for _ in range(2))
+    assert first[0] == first[2] != second[0]
+
+
+def test_invalid_text_rejects_a_command_but_a_failing_function_does_not(machine):
+    with pytest.raises(raft.Rejected, match="not UTF-8"):
+        select(machine, "date(json_extract(?, '$.day'))", ['{"day": "2024-01-01\\ud83d"}'])
+    machine.db.create_function("fail", 0, lambda: 1 / 0)
+    with pytest.raises(sqlite3.OperationalError, match="raised exception ZeroDivisionError"):
+        select(machine, "fail()")
 
 
 def test_the_local_zone_rejects_a_command(machine):

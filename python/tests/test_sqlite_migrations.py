@@ -5,7 +5,7 @@ import sqlite3
 import time
 
 import pytest
-from sqlite_support import SWITCH, Scripted, committed, query, sql, started, with_scripts
+from sqlite_support import SWITCH, Scripted, committed, query, simulate, sql, started, with_scripts
 
 import raftcore as raft
 from raftcore import aio
@@ -35,7 +35,11 @@ COMMIT;
 
 @pytest.mark.parametrize(
     "script",
-    [SWITCH + DUMP, DUMP + SWITCH, f"\ufeff{SWITCH}\ufeff/* é */{DUMP}".replace("\n", "\r\n")],
+    [
+        SWITCH + DUMP,
+        DUMP + SWITCH[:-1] + " -- dates",
+        f"\ufeff{SWITCH}\ufeff/* é */{DUMP}".replace("\n", "\r\n"),
+    ],
     ids=["first", "last", "windows"],
 )
 def test_a_dump_is_a_first_migration(tmp_path, script):
@@ -139,6 +143,29 @@ def test_a_trial_of_the_switch_keeps_a_column_that_the_first_rules_allow(tmp_pat
             group.upgrade()
         insert = sql("INSERT INTO parent VALUES (1, '2020-01-01 12:00') RETURNING day")
         assert group.propose(insert) == [("2020-01-01",)]
+        now = "try: db.execute('UPDATE parent SET name = ?', ['now'])\nexcept Exception: result = 0"
+        assert group.propose(now) == 0
+
+
+def test_a_failed_trial_leaves_no_statistics(tmp_path):
+    schema = "CREATE TABLE t (a, b); CREATE INDEX b ON t (b); CREATE INDEX a ON t (a); ANALYZE t"
+    rows = "db.executemany('INSERT INTO t VALUES (1, ?)', zip(range(99)))"
+    plan = sql("EXPLAIN QUERY PLAN SELECT * FROM t WHERE a = 1 AND b = 1")
+    failing = "ANALYZE t; SELECT json('{') FROM t"
+    with started(tmp_path, with_scripts(schema, failing)) as group:
+        group.propose(rows)
+        before = group.propose(plan)
+        with pytest.raises(sqlite3.OperationalError, match="malformed JSON"):
+            group.upgrade()
+        assert group.propose(plan) == before
+
+
+def test_an_upgrade_that_is_refused_makes_no_trial(tmp_path):
+    kinds = {1: with_scripts(FAMILY, UNIQUE), 2: with_scripts(FAMILY), 3: with_scripts(FAMILY)}
+    with simulate(tmp_path, kinds) as simulation:
+        simulation.group(1).propose(ROWS)
+        with pytest.raises(raft.NotAccepted, match="supports only version 1"):
+            simulation.group(1).upgrade()
 
 
 def test_the_timeout_does_not_cut_off_a_trial(tmp_path):

@@ -315,8 +315,8 @@ impl Group {
     /// supports only an older version.
     ///
     /// A `raftcore.sqlite.Database` first tries its pending migrations on this member's rows. If
-    /// they fail, the call raises SQLite's error, and changes nothing. `timeout` applies once
-    /// before that trial and once after it, and does not limit the trial.
+    /// they fail, the call raises SQLite's error, and changes nothing. `timeout` does not
+    /// limit that trial, and applies separately to each step before and after it.
     #[pyo3(signature = (*, timeout=None))]
     fn upgrade(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         upgrade::upgrade(py, self.handle(timeout)?, &self.caller)

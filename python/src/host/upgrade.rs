@@ -65,5 +65,5 @@ fn try_first(
             callback(Err(error));
         }
     };
-    binding::read_after_persist(group, Box::new(run), Box::new(on_answer));
+    binding::try_upgrade(group, Box::new(run), Box::new(on_answer));
 }

@@ -15,11 +15,16 @@ pub fn report_failed_task(group: &Group, term: u64) {
     drop(Pending::of(|callback| group.start(resign, callback)));
 }
 
-/// Starts a linearizable read that runs `read` after the state machine's `persist`, with no command
-/// in between. So the open transaction of a database is empty, and `read` may roll it back.
-pub fn read_after_persist(group: &Group, read: Box<dyn FnOnce() + Send>, callback: Callback) {
-    let reader = Reader::AfterPersist(group.link.confine_read(read));
-    group.start(OperationKind::Read { reader, min_index: None }, callback);
+/// Runs `trial` as a linearizable read, unless `upgrade` would be refused. It runs after the state
+/// machine's `persist`, with no command in between. So the open transaction of a database is empty,
+/// and `trial` may roll it back.
+pub fn try_upgrade(group: &Group, trial: Box<dyn FnOnce() + Send>, callback: Callback) {
+    let (handle, reader) = (group.clone(), Reader::AfterPersist(group.link.confine_read(trial)));
+    let on_checked = move |checked| match checked {
+        Ok(_) => handle.start(OperationKind::Read { reader, min_index: None }, callback),
+        Err(error) => callback(Err(error)),
+    };
+    group.start(OperationKind::CheckUpgrade, Box::new(on_checked));
 }
 
 /// Cancels the call with this [number](number_of), if it is a read or only waits for a condition.

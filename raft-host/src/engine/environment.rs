@@ -177,6 +177,8 @@ pub enum OperationKind {
     HandOver,
     Snapshot,
     Upgrade,
+    /// Fails as `Upgrade` would, but proposes nothing.
+    CheckUpgrade,
     Verify,
     FailedCommand,
     SkipCommand(u64),

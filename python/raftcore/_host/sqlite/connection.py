@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sqlite3
 import threading
-from collections.abc import Callable, Generator
+from collections.abc import Generator
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from typing import Any
@@ -14,7 +14,7 @@ from ..._errors import Rejected
 from ..native import At
 from . import errors, rules
 from .cursors import GuardedCursor, guarded
-from .functions import Functions
+from .functions import FAILED, INVALID_TEXT, Functions
 
 _DEFINITIONS = (
     sqlite3.SQLITE_CREATE_TABLE,
@@ -48,7 +48,6 @@ class GuardedConnection(sqlite3.Connection):
         self._cursors: WeakSet[GuardedCursor] = WeakSet()
         # Held during each call of SQLite. `sqlite3` crashes if the connection closes meanwhile.
         self._lock = threading.RLock()
-        self._calls = 0
         self.set_authorizer(self._authorize)
 
     def cursor(self, factory: Any = GuardedCursor) -> Any:
@@ -64,6 +63,9 @@ class GuardedConnection(sqlite3.Connection):
     def executescript(self, script: str, /) -> sqlite3.Cursor:
         return super().cursor(GuardedCursor).executescript(script)
 
+    def create_function(self, name: str, narg: int, func: Any, **options: Any) -> None:
+        super().create_function(name, narg, self._functions.watched(func), **options)
+
     def backup(self, target: sqlite3.Connection, **options: Any) -> None:
         # `sqlite3` would wait forever for the end of the transaction.
         if self.in_transaction:
@@ -72,38 +74,44 @@ class GuardedConnection(sqlite3.Connection):
 
     def close(self) -> None:
         """Close the connection, after a statement that another thread is running."""
+        if self._lock._is_owned():  # type: ignore[attr-defined]
+            raise sqlite3.ProgrammingError("a running statement cannot close its connection")
         with self._lock:
-            if self._calls:
-                raise sqlite3.ProgrammingError("a running statement cannot close its connection")
             super().close()
             self._functions.close()
 
-    def _call(self, method: Callable[..., Any], arguments: tuple[object, ...]) -> Any:
-        """Call a cursor's method. Note a failure before the application can hide it."""
-        with self._lock:
-            self._calls += 1
-            try:
-                return method(*arguments)
-            except (sqlite3.Error, MemoryError) as error:
-                self._note(error)
-                self._explain(error)
-                raise
-            finally:
-                self._calls -= 1
+    def _on_statement(self) -> None:
+        self._refusal = self._functions.failure = self._functions.time_of_read = None
+
+    def _on_error(self, error: BaseException) -> None:
+        """Called by a cursor, before the application can hide the error."""
+        self._note(error)
+        self._explain(error)
 
     def _note(self, error: BaseException) -> None:
         if self._functions.position is not None and errors.is_fault_of_machine(error):
             self._failure = self._failure or error
 
+    def _note_context(self, rejection: Rejected) -> None:
+        """Note the errors that have led to a rejection. A cursor has noted the faults of the
+        machine, but a blob and `sqlite3.Cursor(db)` cannot."""
+        error = rejection.__context__
+        if error is not None and errors.may_differ_between_members(error):
+            self._failure = self._failure or error
+        while error is not None:
+            self._note(error)
+            error = error.__context__
+
     def _explain(self, error: BaseException) -> None:
         """Replace SQLite's text if it does not give the reason, or add the cure."""
-        refusal = self._refusal or self._functions.refusal
-        self._refusal = self._functions.refusal = None
+        refusal, self._refusal = self._refusal, None
+        if self._has_second_rules and errors.is_bad_statement(error) and str(error) == FAILED:
+            refusal = self._functions.failure or INVALID_TEXT
         if refusal and errors.is_bad_statement(error):
             error.args = (refusal,)
         if self._functions.position is not None:
             return
-        if str(error).startswith(("cannot VACUUM", rules.NOT_MAIN)):
+        if str(error).startswith(("cannot VACUUM", rules.NOT_MAIN, rules.OWN_TABLES)):
             error.args = (f"{error}: {rules.EXPORT}",)
         elif errors.code(error) == sqlite3.SQLITE_READONLY:
             error.args = (
@@ -175,9 +183,9 @@ class GuardedConnection(sqlite3.Connection):
             return
         self._reload_schema()
         # SQLite's own functions cannot be brought back. So after a trial of the switch, the
-        # replacements stay, and must accept the same schemas as those did.
+        # replacements stay, and must behave as those did.
         with self._lock:
-            self._functions.install(self, allows_index=not are_second)
+            self._functions.install(self, has_time=are_second)
         self._has_second_rules = are_second
 
     def _reload_schema(self) -> None:
@@ -191,7 +199,8 @@ class GuardedConnection(sqlite3.Connection):
         # The write gives `lastrowid` and `changes()` the same value on all members.
         reset = "REPLACE INTO raft_mark VALUES (0, NULL)"
         self._in_transaction("PRAGMA query_only = OFF", reset, "SAVEPOINT raft_mark")
-        self._has_changes, self._has_new_schema, self._refusal = True, False, None
+        self._has_changes, self._has_new_schema = True, False
+        self._on_statement()
         self._functions.position, self._functions.draws = position, 0
         try:
             yield
@@ -199,11 +208,7 @@ class GuardedConnection(sqlite3.Connection):
                 self._check_schema()
             self._in_transaction("RELEASE raft_mark")
         except Rejected as rejection:
-            # A blob and a cursor from `sqlite3.Cursor(db)` bypass `_call`.
-            handled = rejection.__context__
-            while handled is not None:
-                self._note(handled)
-                handled = handled.__context__
+            self._note_context(rejection)
             self._in_transaction("ROLLBACK TO raft_mark", "RELEASE raft_mark")
             raise
         except BaseException as error:

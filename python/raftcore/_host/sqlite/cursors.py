@@ -12,10 +12,12 @@ if TYPE_CHECKING:
     from .connection import GuardedConnection
 
 _ENDED = "Cannot operate on a closed cursor: fetch rows in the command or read that selects them"
+_ERRORS = (sqlite3.Error, MemoryError)
+_next_row = sqlite3.Cursor.__next__
 
 
 class GuardedCursor(sqlite3.Cursor):
-    """Calls SQLite only through its connection's `_call`, which sees each failure."""
+    """Holds its connection's lock during each call of SQLite, and reports each error to it."""
 
     if TYPE_CHECKING:
 
@@ -35,34 +37,46 @@ class GuardedCursor(sqlite3.Cursor):
         return self._raftcore_start(super().executescript, script)
 
     def fetchone(self) -> Any:
-        return self._raftcore_fetch(super().fetchone)
+        return self._raftcore_call(super().fetchone)
 
     def fetchmany(self, size: int | None = None) -> list[Any]:
-        rows: list[Any] = self._raftcore_fetch(
+        rows: list[Any] = self._raftcore_call(
             super().fetchmany, self.arraysize if size is None else size
         )
         return rows
 
     def fetchall(self) -> list[Any]:
-        rows: list[Any] = self._raftcore_fetch(super().fetchall)
+        rows: list[Any] = self._raftcore_call(super().fetchall)
         return rows
 
     def __next__(self) -> Any:
-        return self._raftcore_fetch(super().__next__)
-
-    def _raftcore_start(self, method: Callable[..., object], *arguments: object) -> Self:
-        db = self.connection
-        db._refusal = None
-        self._raftcore_is_ended = False
-        db._call(method, arguments)
-        if self.description:
-            db._cursors.add(self)
-        return self
-
-    def _raftcore_fetch(self, method: Callable[..., Any], *arguments: object) -> Any:
+        # This repeats `_raftcore_call`, because one more call for each row would be noticed.
         if self._raftcore_is_ended:
             raise sqlite3.ProgrammingError(_ENDED)
-        return self.connection._call(method, arguments)
+        with self.connection._lock:
+            try:
+                return _next_row(self)
+            except _ERRORS as error:
+                self.connection._on_error(error)
+                raise
+
+    def _raftcore_start(self, method: Callable[..., object], *arguments: object) -> Self:
+        self.connection._on_statement()
+        self._raftcore_is_ended = False
+        self._raftcore_call(method, *arguments)
+        if super().description:
+            self.connection._cursors.add(self)
+        return self
+
+    def _raftcore_call(self, method: Callable[..., Any], *arguments: object) -> Any:
+        if self._raftcore_is_ended:
+            raise sqlite3.ProgrammingError(_ENDED)
+        with self.connection._lock:
+            try:
+                return method(*arguments)
+            except _ERRORS as error:
+                self.connection._on_error(error)
+                raise
 
     def _raftcore_end(self) -> None:
         """End the statement. Unlike after `close`, the application can execute another one."""

@@ -4,12 +4,28 @@ from __future__ import annotations
 
 import sqlite3
 
-from .functions import LOCAL_TIME
+from .functions import INVALID_TEXT, LOCAL_TIME
 
 # With these codes or texts, a command's values are at fault, on every member alike.
 _BAD_VALUE = (sqlite3.SQLITE_CONSTRAINT, sqlite3.SQLITE_MISMATCH, sqlite3.SQLITE_TOOBIG)
-_BAD_VALUE_TEXTS = ("malformed JSON", "integer overflow", "Python int too large", LOCAL_TIME)
+_BAD_VALUE_TEXTS = (
+    "malformed JSON",
+    "integer overflow",
+    "Python int too large",
+    LOCAL_TIME,
+    INVALID_TEXT,
+)
 _BAD_STATEMENT = (sqlite3.SQLITE_ERROR, sqlite3.SQLITE_AUTH, sqlite3.SQLITE_SCHEMA)
+_FAULT_OF_MACHINE = (
+    sqlite3.SQLITE_IOERR,
+    sqlite3.SQLITE_FULL,
+    sqlite3.SQLITE_CANTOPEN,
+    sqlite3.SQLITE_PERM,
+    sqlite3.SQLITE_NOLFS,
+    sqlite3.SQLITE_PROTOCOL,
+    sqlite3.SQLITE_CORRUPT,
+    sqlite3.SQLITE_NOTADB,
+)
 
 
 def _extended_code(error: BaseException) -> int:
@@ -33,9 +49,14 @@ def is_bad_statement(error: BaseException) -> bool:
     return isinstance(error, sqlite3.Error) and code(error) in _BAD_STATEMENT
 
 
+def may_differ_between_members(error: BaseException) -> bool:
+    """Whether other members may not have this error, as a table that an old cursor has locked."""
+    return code(error) not in _BAD_VALUE + _BAD_STATEMENT
+
+
 def is_fault_of_machine(error: BaseException) -> bool:
-    """Whether SQLite has failed for a reason that other members may not have, as a full disk."""
+    """Whether this machine's disk or memory has failed."""
     # A full-text index that the program has let differ from its content fails on all members.
     if _extended_code(error) == sqlite3.SQLITE_CORRUPT_VTAB:
         return False
-    return isinstance(error, MemoryError) or code(error) not in _BAD_VALUE + _BAD_STATEMENT
+    return isinstance(error, MemoryError) or code(error) in _FAULT_OF_MACHINE

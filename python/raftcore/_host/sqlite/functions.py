@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import os
 import sqlite3
+from collections.abc import Callable
 from datetime import UTC, datetime
 from functools import partial
 from typing import Any
@@ -22,6 +23,9 @@ _FIRST_ONLY = range(1)
 _SUBSECOND = ("subsec", "subsecond")
 
 LOCAL_TIME = "'localtime' and 'utc' depend on the machine: in a write, pass an offset instead"
+INVALID_TEXT = "a function got or returned an unsupported value, as a text that is not UTF-8"
+# All that `sqlite3` says if a function raises, or if it cannot convert an argument or the result.
+FAILED = "user-defined function raised exception"
 _NO_TIME = (
     "a migration has no time, but a statement, default, check or trigger asks for 'now': give the "
     "column a fixed value, create the trigger afterwards, or write the rows in a command"
@@ -40,23 +44,39 @@ class Functions:
         self.position: At | int | None = None
         # How often it has asked for random bytes.
         self.draws = 0
-        # Why a function has failed. `sqlite3` discards the exception.
-        self.refusal: str | None = None
+        # The real time in the last statement of a read, once it has asked for that.
+        self.time_of_read: str | None = None
+        # Why a function has raised. `sqlite3` discards the exception.
+        self.failure: str | None = None
         # The replacements hide SQLite's own functions, so they call those on a second connection.
         self._plain = sqlite3.connect(":memory:", check_same_thread=False)
 
     def close(self) -> None:
         self._plain.close()
 
-    def install(self, db: sqlite3.Connection, *, allows_index: bool) -> None:
-        """`allows_index` is whether indexes and generated columns may use the date functions."""
+    def install(self, db: sqlite3.Connection, *, has_time: bool) -> None:
+        """Without `has_time`, the date functions are like SQLite's own: they may be used in an
+        index or a generated column, where they refuse 'now'."""
+        create = partial(sqlite3.Connection.create_function, db)
         for name in filter(self._exists, _DATE_FUNCTIONS):
             count = 2 if name == "timediff" else -1
-            db.create_function(name, count, partial(self._date, name), deterministic=allows_index)
+            create(name, count, partial(self._date, name, has_time), deterministic=not has_time)
         for keyword, name in _KEYWORDS.items():
-            db.create_function(keyword, 0, partial(self._date, name))
-        db.create_function("random", 0, self._random)
-        db.create_function("randomblob", 1, self._randomblob)
+            create(keyword, 0, partial(self._date, name, True))
+        create("random", 0, self._random)
+        create("randomblob", 1, self._randomblob)
+
+    def watched(self, function: Callable[..., Any]) -> Callable[..., Any]:
+        """Wrap an application's function, to tell its exceptions from unsupported values."""
+
+        def call(*arguments: Any) -> Any:
+            try:
+                return function(*arguments)
+            except BaseException as error:
+                self.failure = f"{FAILED} {type(error).__name__}"
+                raise
+
+        return call
 
     def _exists(self, name: str) -> bool:
         """Whether this version of SQLite has the function."""
@@ -70,33 +90,37 @@ class Functions:
         marks = ",".join("?" * len(arguments))
         return self._plain.execute(f"SELECT {name}({marks})", arguments).fetchone()[0]
 
-    def _date(self, name: str, *given: Any) -> Any:
+    def _date(self, name: str, has_time: bool, *given: Any) -> Any:
         arguments = list(given)
-        if self.position is not None:
-            self._replace_clock(arguments, _TIME_VALUES.get(name, _FIRST_ONLY))
-        return self._call(name, arguments)
-
-    def _replace_clock(self, arguments: list[Any], time_values: range) -> None:
+        time_values = _TIME_VALUES.get(name, _FIRST_ONLY)
         if len(arguments) == time_values.start:
             arguments.append("now")
         words = [_word(argument) for argument in arguments]
-        if "localtime" in words[time_values.stop :] or "utc" in words[time_values.stop :]:
-            raise self._refuse(LOCAL_TIME)
+        modifiers = words[time_values.stop :]
+        if "localtime" in modifiers or "utc" in modifiers:
+            if self.position is not None:
+                raise self._refuse(LOCAL_TIME)
+            return self._call(name, arguments)
         for place, word in enumerate(words):
             if place in time_values and (word == "now" or word in _SUBSECOND):
-                arguments[place] = self._now()
+                arguments[place] = self._now(has_time)
                 # As a time value, 'subsec' is short for 'now' with that modifier.
                 if word in _SUBSECOND and len(time_values) == 1:
                     arguments.append(word)
+        return self._call(name, arguments)
 
-    def _now(self) -> str:
-        if not isinstance(self.position, At):
+    def _now(self, has_time: bool) -> str:
+        if self.position is None:
+            # As in SQLite, the time stands still during a statement.
+            self.time_of_read = self.time_of_read or self._call("strftime", ["%Y-%m-%d %H:%M:%f"])
+            return self.time_of_read
+        if not (has_time and isinstance(self.position, At)):
             raise self._refuse(_NO_TIME)
         now = datetime.fromtimestamp(self.position.time, UTC)
         return now.replace(tzinfo=None).isoformat(timespec="milliseconds")
 
     def _refuse(self, reason: str) -> ValueError:
-        self.refusal = reason
+        self.failure = reason
         return ValueError(reason)
 
     def _random(self) -> int:

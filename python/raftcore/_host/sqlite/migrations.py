@@ -26,7 +26,7 @@ _SEMICOLON_OR_TEXT = re.compile(
 def _statement(pattern: str) -> re.Pattern[str]:
     """A space in `pattern` stands for any white space, comments and byte order marks."""
     gap = rf"(?:[\s\ufeff]|{_COMMENT})*+"
-    return re.compile(f" (?:{pattern}) ;".replace(" ", gap), re.IGNORECASE | re.DOTALL)
+    return re.compile(f" (?:{pattern}) ;?".replace(" ", gap), re.IGNORECASE | re.DOTALL)
 
 
 _SWITCH = _statement("PRAGMA raftcore_rules = 2")
@@ -95,6 +95,8 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
     finally:
         db._abandon()
         db._use_rules(are_second=had_second_rules)
+        # A rollback keeps the statistics of ANALYZE in memory.
+        db._reload_schema()
         db._begin()
 
 
@@ -122,9 +124,8 @@ def _execute(db: GuardedConnection, number: int, script: str) -> None:
         if broken := db._query('SELECT "table" FROM pragma_foreign_key_check LIMIT 1'):
             raise Rejected(f"it violates a foreign key of the table {broken[0][0].decode()}")
         db._query("INSERT INTO raft_migrations VALUES (?, ?)", number, " ".join(script.split()))
-    if db._has_second_rules:
-        # A dump inserts statistics. If only restarted members read them, query plans would differ.
-        db._reload_schema()
+    # A dump inserts statistics. If only restarted members read them, query plans would differ.
+    db._reload_schema()
 
 
 def _split(script: str) -> Iterator[str]:

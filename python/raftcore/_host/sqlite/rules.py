@@ -19,6 +19,7 @@ NO_TRANSACTION = (
     "INSERT OR ROLLBACK has ended it"
 )
 NOT_MAIN = "temporary and attached databases are not replicated"
+OWN_TABLES = "the tables raft_mark and raft_migrations belong to raftcore"
 
 NEEDS_OWN_TRANSACTION = re.compile(
     rb"\b(INITIALLY\s+DEFERRED|(CONFLICT\s+|OR\s+|RAISE\s*\(\s*)ROLLBACK)\b", re.IGNORECASE
@@ -67,6 +68,6 @@ def refusal_of_action(
         case sqlite3.SQLITE_ATTACH | sqlite3.SQLITE_INSERT if schema != "main":
             return NOT_MAIN
         case _ if "raft_mark" in (first, second) or "raft_migrations" in (first, second):
-            return "the tables raft_mark and raft_migrations belong to raftcore"
+            return OWN_TABLES
         case _:
             return None

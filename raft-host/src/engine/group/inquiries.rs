@@ -174,10 +174,8 @@ impl Group {
             return Next::Answer(Err(error));
         }
         match self.running().map(Running::inquiry_facts) {
-            Some(facts) if inquiry.purpose == Purpose::Upgrade => {
-                inquiry.upgrade(self.machine_version, facts, context)
-            }
-            Some(facts) => inquiry.verify(facts, context),
+            Some(facts) if inquiry.purpose == Purpose::Verify => inquiry.verify(facts, context),
+            Some(facts) => inquiry.upgrade(self.machine_version, facts, context),
             None if inquiry.is_late(context) => {
                 not_accepted("no leader: this host is not a member yet")
             }

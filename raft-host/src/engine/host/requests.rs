@@ -137,6 +137,7 @@ impl Engine {
             }
             OperationKind::Snapshot => self.wait(call, Until::Saved(indexes().1)),
             OperationKind::Upgrade => self.inquire(call, Purpose::Upgrade),
+            OperationKind::CheckUpgrade => self.inquire(call, Purpose::CheckUpgrade),
             OperationKind::Verify => self.inquire(call, Purpose::Verify),
             OperationKind::SkipCommand(command) => self.inquire(call, Purpose::Skip(command)),
             OperationKind::FailedCommand => {

@@ -20,6 +20,7 @@ const UNREACHABLE_ELECTION_TIMEOUTS: u32 = 3;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
     Upgrade,
+    CheckUpgrade,
     Verify,
     Skip(u64),
 }
@@ -142,7 +143,8 @@ impl Inquiry {
         }
         routes.retain(|route| self.reports.of(*route).is_none());
         if routes.is_empty() {
-            return Next::ProposeUpgrade;
+            let is_check = self.purpose == Purpose::CheckUpgrade;
+            return if is_check { Next::Answer(Ok(Vec::new())) } else { Next::ProposeUpgrade };
         }
         self.ask(&routes, context);
         let reason = "not every member has confirmed that it supports the new state machine \
