@@ -127,6 +127,10 @@ impl Clients {
         Self { next_command: 1, gap: plan.timeout / 25, ..Self::default() }
     }
 
+    pub(crate) fn waiting_calls(&self, host: usize, group: usize) -> usize {
+        self.calls.values().filter(|call| (call.0, call.1) == (host, group)).count()
+    }
+
     /// Records a call, and returns its number.
     fn begin(&mut self, host: usize, group: usize, call: Call, now: u64) -> u64 {
         self.last_call += 1;

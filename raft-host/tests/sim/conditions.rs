@@ -29,7 +29,7 @@ impl Conditions for Simulator {
         if time > self.plan.timeout {
             self.hosts[host].slow_job_ends = at + time;
             if !job.is_for_state_machine() {
-                self.hosts[host].slow_disk_job_ends = at + time;
+                self.hosts[host].slow_disk_job = at..at + time;
             }
         }
         (at + time).max(hangs_until)

@@ -47,6 +47,8 @@ pub(crate) struct FailedCall {
     pub(crate) follows_overload: bool,
     /// Whether it is a write that began before the last commands of an overload had expired.
     pub(crate) is_behind_overload: bool,
+    /// How many other calls wait on its member.
+    pub(crate) other_calls: usize,
     /// By host: whether a job has taken more than an election timeout since the fault began.
     pub(crate) follows_slow_job: [bool; HOSTS],
 }
@@ -201,6 +203,7 @@ impl Simulator {
             kind: error.kind,
             began,
             follows_overload,
+            other_calls: self.clients.waiting_calls(host, group),
             is_behind_overload: follows_overload && began < from,
             follows_slow_job: std::array::from_fn(|host| {
                 self.hosts[host].slow_job_ends > episode.began

@@ -154,22 +154,30 @@ pub(crate) mod allowed {
         is_set_back(host) || progress.is_in_each_majority(is_set_back)
     }
 
-    /// A call may fail if the leader's disk took more than an election timeout for one job during
-    /// the call, such as reading the entries to send. Seed 6000323 shows that.
+    /// A call may time out if one job of the leader's disk, such as reading the entries to send,
+    /// has run for more than an election timeout of the call. Seed 6000323 shows that.
     ///
     /// > host-guarantees.md: All calls are slow, and may time out.
     pub(crate) fn waits_for_leaders_disk(sim: &Simulator, group: usize, call: &FailedCall) -> bool {
-        sim.leader(group).is_some_and(|leader| sim.hosts[leader].slow_disk_job_ends > call.began)
+        let job = sim.leader(group).map(|leader| &sim.hosts[leader].slow_disk_job);
+        matches!(call.kind, ErrorKind::NotAccepted | ErrorKind::OutcomeUnknown)
+            && job.is_some_and(|job| {
+                job.end.min(sim.world.now) > job.start.max(call.began) + sim.plan.timeout
+            })
     }
 
-    /// After an overload, a write may be refused if a connection was corrupted during the call.
-    /// Seed 6000442 shows that.
+    /// A write may be refused if its member still has the queue of an overload, and a connection
+    /// was corrupted during the call. Seed 6000442 shows that.
     ///
     /// > host-guarantees.md: After an overload, the queue shrinks only as fast as the state machine
-    /// > has time to spare. Until it is empty, a short interruption can be enough to fail a command.
+    /// > has time to spare. Until it is empty, a short interruption can be enough to fail a
+    /// > command.
     pub(crate) fn is_interrupted_in_queue(sim: &Simulator, call: &FailedCall) -> bool {
+        // About the number of calls that all clients make in an election timeout.
+        const MANY_CALLS: usize = 13;
         call.follows_overload
             && call.kind == ErrorKind::NotAccepted
+            && call.other_calls > MANY_CALLS
             && sim.corrupted_at > call.began
     }
 

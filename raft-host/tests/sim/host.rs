@@ -67,8 +67,8 @@ pub(crate) struct HostState {
     pub(crate) hangs_until: u64,
     /// When the last job ends that took longer than an election timeout.
     pub(crate) slow_job_ends: u64,
-    /// The same for the jobs that only use the disk.
-    pub(crate) slow_disk_job_ends: u64,
+    /// When the last such job runs that only uses the disk.
+    pub(crate) slow_disk_job: std::ops::Range<u64>,
     /// How long the host's state machines take to apply each command.
     pub(crate) apply_time: u64,
     /// The number of commands that the host's state machines applied in their last background job.
@@ -120,7 +120,7 @@ impl HostState {
             may_stop: false,
             hangs_until: 0,
             slow_job_ends: 0,
-            slow_disk_job_ends: 0,
+            slow_disk_job: 0..0,
             apply_time: 0,
             apply_calls: Arc::default(),
             applies_until: 0,
