@@ -132,7 +132,7 @@ def test_a_read_has_the_real_clock_and_zone(machine):
     assert len(set(machine.db.execute("VALUES (random()), (random())"))) == 2
     machine.db.create_function("pause", 0, lambda: time.sleep(0.01))
     twice = "SELECT julianday(), pause(), julianday()"
-    first, second = (machine.db.execute(twice).fetchone() for _ in range(2))
+    first, second = (sqlite3.Cursor(machine.db).execute(twice).fetchone() for _ in range(2))
     assert first[0] == first[2] != second[0]
 
 

@@ -147,17 +147,29 @@ def test_a_trial_of_the_switch_keeps_a_column_that_the_first_rules_allow(tmp_pat
         assert group.propose(now) == 0
 
 
-def test_a_failed_trial_leaves_no_statistics(tmp_path):
-    schema = "CREATE TABLE t (a, b); CREATE INDEX b ON t (b); CREATE INDEX a ON t (a); ANALYZE t"
-    rows = "db.executemany('INSERT INTO t VALUES (1, ?)', zip(range(99)))"
-    plan = sql("EXPLAIN QUERY PLAN SELECT * FROM t WHERE a = 1 AND b = 1")
+INDEXED = "CREATE TABLE t (a, b); CREATE INDEX b ON t (b); CREATE INDEX a ON t (a); ANALYZE t;"
+PLAN = sql("EXPLAIN QUERY PLAN SELECT * FROM t WHERE a = 1 AND b = 1")
+
+
+def test_a_failed_trial_or_a_rejected_command_leaves_no_statistics(tmp_path):
     failing = "ANALYZE t; SELECT json('{') FROM t"
-    with started(tmp_path, with_scripts(schema, failing)) as group:
-        group.propose(rows)
-        before = group.propose(plan)
+    with started(tmp_path, with_scripts(SWITCH + INDEXED, failing)) as group:
+        group.propose("db.executemany('INSERT INTO t VALUES (1, ?)', zip(range(99)))")
+        before = group.propose(PLAN)
         with pytest.raises(sqlite3.OperationalError, match="malformed JSON"):
             group.upgrade()
-        assert group.propose(plan) == before
+        assert group.propose(PLAN) == before
+        with pytest.raises(raft.Rejected, match="malformed JSON"):
+            group.propose(sql(*failing.split(";")))
+        assert group.propose(PLAN) == before
+        assert group.propose(sql("ANALYZE t") + "\n" + PLAN) != before
+
+
+@pytest.mark.parametrize(("start", "index"), [("", "a"), ("BEGIN;", "b"), (SWITCH, "b")])
+def test_inserted_statistics_count_at_once_unless_0_1_4_accepts_the_script(tmp_path, start, index):
+    statistics = "INSERT INTO sqlite_stat1 VALUES ('t', 'a', '999 999'), ('t', 'b', '999 1')"
+    with started(tmp_path, with_scripts(start + INDEXED + statistics)) as group:
+        assert f"USING INDEX {index}" in group.propose(PLAN)[0][-1]
 
 
 def test_an_upgrade_that_is_refused_makes_no_trial(tmp_path):

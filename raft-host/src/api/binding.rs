@@ -19,7 +19,8 @@ pub fn report_failed_task(group: &Group, term: u64) {
 /// machine's `persist`, with no command in between. So the open transaction of a database is empty,
 /// and `trial` may roll it back.
 pub fn try_upgrade(group: &Group, trial: Box<dyn FnOnce() + Send>, callback: Callback) {
-    let (handle, reader) = (group.clone(), Reader::AfterPersist(group.link.confine_read(trial)));
+    let handle = group.clone();
+    let reader = Reader::AfterPersist(group.link.confine_read(trial));
     let on_checked = move |checked| match checked {
         Ok(_) => handle.start(OperationKind::Read { reader, min_index: None }, callback),
         Err(error) => callback(Err(error)),

@@ -38,7 +38,7 @@ class GuardedConnection(sqlite3.Connection):
             PRAGMA temp_store = {"DEFAULT" if _has_temporary_folder() else "MEMORY"};
         """)
         self._is_trusted = self._has_new_schema = self._has_second_rules = False
-        self._has_changes = False
+        self._has_changes = self._has_new_statistics = False
         self._functions = Functions()
         # Why the authorizer has refused a statement. SQLite says only "not authorized".
         self._refusal: str | None = None
@@ -81,7 +81,7 @@ class GuardedConnection(sqlite3.Connection):
             self._functions.close()
 
     def _on_statement(self) -> None:
-        self._refusal = self._functions.failure = self._functions.time_of_read = None
+        self._refusal = self._functions.failure = None
 
     def _on_error(self, error: BaseException) -> None:
         """Called by a cursor, before the application can hide the error."""
@@ -189,7 +189,8 @@ class GuardedConnection(sqlite3.Connection):
         self._has_second_rules = are_second
 
     def _reload_schema(self) -> None:
-        """Have the next statement read the schema and its statistics, as a new connection would."""
+        """Have the next statement read the schema and its statistics, as a new connection would. A
+        rollback alone keeps the statistics of ANALYZE in memory."""
         self._run("PRAGMA writable_schema = RESET")
 
     @contextmanager
@@ -199,7 +200,8 @@ class GuardedConnection(sqlite3.Connection):
         # The write gives `lastrowid` and `changes()` the same value on all members.
         reset = "REPLACE INTO raft_mark VALUES (0, NULL)"
         self._in_transaction("PRAGMA query_only = OFF", reset, "SAVEPOINT raft_mark")
-        self._has_changes, self._has_new_schema = True, False
+        self._has_changes = True
+        self._has_new_schema = self._has_new_statistics = False
         self._on_statement()
         self._functions.position, self._functions.draws = position, 0
         try:
@@ -210,6 +212,8 @@ class GuardedConnection(sqlite3.Connection):
         except Rejected as rejection:
             self._note_context(rejection)
             self._in_transaction("ROLLBACK TO raft_mark", "RELEASE raft_mark")
+            if self._has_new_statistics and self._has_second_rules:
+                self._reload_schema()
             raise
         except BaseException as error:
             self._explain(error)
@@ -249,6 +253,9 @@ class GuardedConnection(sqlite3.Connection):
         if self._is_trusted:
             return sqlite3.SQLITE_OK
         self._has_new_schema |= action in _DEFINITIONS
+        self._has_new_statistics |= action == sqlite3.SQLITE_ANALYZE
+        # Each statement of each cursor passes here, and needs a new reading of the clock.
+        self._functions.time_of_read = None
         refusal = self._why_refused(action, (first or "").lower(), (second or "").lower(), schema)
         if refusal:
             self._refusal = refusal

@@ -95,7 +95,6 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
     finally:
         db._abandon()
         db._use_rules(are_second=had_second_rules)
-        # A rollback keeps the statistics of ANALYZE in memory.
         db._reload_schema()
         db._begin()
 
@@ -112,11 +111,12 @@ def _try(db: GuardedConnection, number: int, script: str) -> None:
 
 
 def _execute(db: GuardedConnection, number: int, script: str) -> None:
-    statements = [it for it in _split(script) if not _NEEDLESS.fullmatch(it)]
-    others = [it for it in statements if not _SWITCH.fullmatch(it)]
+    statements = list(_split(script))
+    needed = [it for it in statements if not _NEEDLESS.fullmatch(it)]
+    others = [it for it in needed if not _SWITCH.fullmatch(it)]
     with db._change(number):
         # The switch holds for the whole script, wherever it stands.
-        if len(others) < len(statements):
+        if len(others) < len(needed):
             db._use_rules(are_second=True)
             db._query("REPLACE INTO raft_migrations VALUES (?, ?)", _SWITCH_ROW, rules.SWITCH)
         for statement in others:
@@ -125,7 +125,9 @@ def _execute(db: GuardedConnection, number: int, script: str) -> None:
             raise Rejected(f"it violates a foreign key of the table {broken[0][0].decode()}")
         db._query("INSERT INTO raft_migrations VALUES (?, ?)", number, " ".join(script.split()))
     # A dump inserts statistics. If only restarted members read them, query plans would differ.
-    db._reload_schema()
+    # But a script that 0.1.4 accepts must leave the same plans as there.
+    if db._has_second_rules or len(needed) < len(statements):
+        db._reload_schema()
 
 
 def _split(script: str) -> Iterator[str]:
