@@ -51,8 +51,7 @@ class GuardedConnection(sqlite3.Connection):
         self.set_authorizer(self._authorize)
 
     def cursor(self, factory: Any = GuardedCursor) -> Any:
-        is_class = isinstance(factory, type) and issubclass(factory, sqlite3.Cursor)
-        return super().cursor(guarded(factory) if is_class else factory)
+        return super().cursor(guarded(factory))
 
     def execute(self, sql: str, parameters: Any = (), /) -> sqlite3.Cursor:
         return super().cursor(GuardedCursor).execute(sql, parameters)

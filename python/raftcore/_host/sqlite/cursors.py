@@ -5,7 +5,6 @@ from __future__ import annotations
 import sqlite3
 from collections.abc import Callable
 from contextlib import suppress
-from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Self
 
 if TYPE_CHECKING:
@@ -85,13 +84,15 @@ class GuardedCursor(sqlite3.Cursor):
             super().execute("")
 
 
-def guarded(kind: type[sqlite3.Cursor]) -> type[sqlite3.Cursor]:
+def guarded(factory: Callable[..., sqlite3.Cursor]) -> Callable[..., sqlite3.Cursor]:
     """Return a subclass of the application's cursor class whose `super()` calls are guarded."""
-    if issubclass(GuardedCursor, kind):
+    if factory is sqlite3.Cursor:
         return GuardedCursor
-    return kind if issubclass(kind, GuardedCursor) else _combined(kind)
-
-
-@lru_cache
-def _combined(kind: type[sqlite3.Cursor]) -> type[sqlite3.Cursor]:
-    return type(kind.__name__, (kind, GuardedCursor), {})
+    ancestors: list[type] = list(getattr(factory, "__mro__", []))
+    if GuardedCursor in ancestors or sqlite3.Cursor not in ancestors:
+        return factory
+    kind = ancestors[0]
+    bases = (kind, GuardedCursor)
+    earlier: list[type] = kind.__subclasses__()
+    found = next((it for it in earlier if it.__bases__ == bases), None)
+    return found or type(kind.__name__, bases, {})

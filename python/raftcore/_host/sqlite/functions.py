@@ -112,7 +112,8 @@ class Functions:
     def _now(self, has_time: bool) -> str:
         if self.position is None:
             # As in SQLite, the time stands still during a statement.
-            self.time_of_read = self.time_of_read or self._call("strftime", ["%Y-%m-%d %H:%M:%f"])
+            if self.time_of_read is None:
+                self.time_of_read = str(self._call("strftime", ["%Y-%m-%d %H:%M:%f"]))
             return self.time_of_read
         if not (has_time and isinstance(self.position, At)):
             raise self._refuse(_NO_TIME)
