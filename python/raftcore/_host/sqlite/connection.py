@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 import sqlite3
-import threading
 from collections.abc import Generator
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from typing import Any
-from weakref import WeakSet
 
 from ..._errors import Rejected
 from ..native import At
 from . import errors, rules
-from .cursors import GuardedCursor, guarded
+from .cursors import CursorOwner
 from .functions import FAILED, INVALID_TEXT, Functions
 
 _DEFINITIONS = (
@@ -23,14 +21,14 @@ _DEFINITIONS = (
 )
 
 
-class GuardedConnection(sqlite3.Connection):
+class GuardedConnection(CursorOwner):
     """Keeps one transaction open between commits, which is read-only outside `_change`."""
 
     def __init__(self, path: Path | str) -> None:
         # The host calls one method at a time, but from several threads. SQLite asks the authorizer
         # only when it prepares a statement, so a cached statement would escape the rules.
         super().__init__(path, isolation_level=None, check_same_thread=False, cached_statements=0)
-        super().executescript(f"""
+        sqlite3.Cursor(self).executescript(f"""
             PRAGMA page_size = 4096;
             PRAGMA journal_mode = WAL;
             PRAGMA journal_size_limit = 67108864;
@@ -44,23 +42,7 @@ class GuardedConnection(sqlite3.Connection):
         self._refusal: str | None = None
         # A fault of this machine in a write. The transaction may then differ from other members'.
         self._failure: BaseException | None = None
-        # The cursors whose statements may be unfinished.
-        self._cursors: WeakSet[GuardedCursor] = WeakSet()
-        # Held during each call of SQLite. `sqlite3` crashes if the connection closes meanwhile.
-        self._lock = threading.RLock()
         self.set_authorizer(self._authorize)
-
-    def cursor(self, factory: Any = GuardedCursor) -> Any:
-        return super().cursor(guarded(factory))
-
-    def execute(self, sql: str, parameters: Any = (), /) -> sqlite3.Cursor:
-        return super().cursor(GuardedCursor).execute(sql, parameters)
-
-    def executemany(self, sql: str, parameters: Any, /) -> sqlite3.Cursor:
-        return super().cursor(GuardedCursor).executemany(sql, parameters)
-
-    def executescript(self, script: str, /) -> sqlite3.Cursor:
-        return super().cursor(GuardedCursor).executescript(script)
 
     def create_function(self, name: str, narg: int, func: Any, **options: Any) -> None:
         super().create_function(name, narg, self._functions.watched(func), **options)
@@ -72,18 +54,13 @@ class GuardedConnection(sqlite3.Connection):
         super().backup(target, **options)
 
     def close(self) -> None:
-        """Close the connection, after a statement that another thread is running."""
-        if self._lock._is_owned():  # type: ignore[attr-defined]
-            raise sqlite3.ProgrammingError("a running statement cannot close its connection")
-        with self._lock:
-            super().close()
-            self._functions.close()
+        super().close()
+        self._functions.close()
 
     def _on_statement(self) -> None:
         self._refusal = self._functions.failure = None
 
     def _on_error(self, error: BaseException) -> None:
-        """Called by a cursor, before the application can hide the error."""
         self._note(error)
         self._explain(error)
 
@@ -137,8 +114,7 @@ class GuardedConnection(sqlite3.Connection):
     def _run(self, *statements: str) -> None:
         """Run own statements. An unfinished cursor would block them, or keep the WAL growing."""
         with self._lock:
-            while self._cursors:
-                self._cursors.pop()._raftcore_end()
+            self._end_cursors()
             self._is_trusted = True
             try:
                 for statement in statements:

@@ -1,14 +1,14 @@
-"""The cursors of a `GuardedConnection`."""
+"""Cursors that report their errors, and a connection that creates and ends them."""
 
 from __future__ import annotations
 
 import sqlite3
+import threading
 from collections.abc import Callable
 from contextlib import suppress
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
-
-if TYPE_CHECKING:
-    from .connection import GuardedConnection
+from weakref import WeakSet
 
 _ENDED = "Cannot operate on a closed cursor: fetch rows in the command or read that selects them"
 _ERRORS = (sqlite3.Error, MemoryError)
@@ -21,7 +21,7 @@ class GuardedCursor(sqlite3.Cursor):
     if TYPE_CHECKING:
 
         @property
-        def connection(self) -> GuardedConnection: ...
+        def connection(self) -> CursorOwner: ...
 
     # The prefix avoids collisions with the attributes of the application's cursor classes.
     _raftcore_is_ended = False
@@ -84,7 +84,47 @@ class GuardedCursor(sqlite3.Cursor):
             super().execute("")
 
 
-def guarded(factory: Callable[..., sqlite3.Cursor]) -> Callable[..., sqlite3.Cursor]:
+class CursorOwner(sqlite3.Connection):
+    """A connection whose cursors are all GuardedCursors."""
+
+    def __init__(self, path: Path | str, **options: Any) -> None:
+        super().__init__(path, **options)
+        # The cursors whose statements may be unfinished.
+        self._cursors: WeakSet[GuardedCursor] = WeakSet()
+        # Held during each call of SQLite. `sqlite3` crashes if the connection closes meanwhile.
+        self._lock = threading.RLock()
+
+    def cursor(self, factory: Any = GuardedCursor) -> Any:
+        return super().cursor(_guarded(factory))
+
+    def execute(self, sql: str, parameters: Any = (), /) -> sqlite3.Cursor:
+        return super().cursor(GuardedCursor).execute(sql, parameters)
+
+    def executemany(self, sql: str, parameters: Any, /) -> sqlite3.Cursor:
+        return super().cursor(GuardedCursor).executemany(sql, parameters)
+
+    def executescript(self, script: str, /) -> sqlite3.Cursor:
+        return super().cursor(GuardedCursor).executescript(script)
+
+    def close(self) -> None:
+        """Close the connection, after a statement that another thread is running."""
+        if self._lock._is_owned():  # type: ignore[attr-defined]
+            raise sqlite3.ProgrammingError("a running statement cannot close its connection")
+        with self._lock:
+            super().close()
+
+    def _end_cursors(self) -> None:
+        while self._cursors:
+            self._cursors.pop()._raftcore_end()
+
+    def _on_statement(self) -> None:
+        """Called before a cursor executes a statement."""
+
+    def _on_error(self, error: BaseException) -> None:
+        """Called with a cursor's error, before the application can hide it."""
+
+
+def _guarded(factory: Callable[..., sqlite3.Cursor]) -> Callable[..., sqlite3.Cursor]:
     """Return a subclass of the application's cursor class whose `super()` calls are guarded."""
     if factory is sqlite3.Cursor:
         return GuardedCursor
