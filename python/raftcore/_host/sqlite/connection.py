@@ -117,8 +117,9 @@ class GuardedConnection(CursorOwner):
             self._end_cursors()
             self._is_trusted = True
             try:
+                cursor = sqlite3.Cursor(self)
                 for statement in statements:
-                    sqlite3.Cursor(self).execute(statement)
+                    cursor.execute(statement)
             finally:
                 self._is_trusted = False
 
