@@ -416,6 +416,20 @@ def test_a_generic_model_is_found_after_its_argument_is_renamed():
         MsgspecCodec(Page[new], Page[int]).decode(plain)
 
 
+def check_open(seat):
+    if os.environ.get("SOLD_OUT"):
+        error = ValueError("sold out")
+        error.seat_number = seat.seat
+        raise error
+
+
+def test_a_helper_that_assigns_to_another_object_does_not_run_the_hook_again(monkeypatch):
+    define = partial(dataclasses.make_dataclass, "Seat", [("seat", int)])
+    checked = define(namespace={"__post_init__": lambda self: check_open(self)})  # noqa: PLW0108
+    monkeypatch.setenv("SOLD_OUT", "yes")
+    assert read_by(checked, define()(12)).seat == 12
+
+
 @dataclasses.dataclass
 class Place:
     row: int

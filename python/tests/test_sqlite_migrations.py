@@ -172,6 +172,17 @@ def test_inserted_statistics_count_at_once_unless_0_1_4_accepts_the_script(tmp_p
         assert f"USING INDEX {index}" in group.propose(PLAN)[0][-1]
 
 
+def test_a_trial_undoes_no_command_that_persist_has_left_uncommitted(tmp_path):
+    class Deferring(with_scripts(FAMILY, "")):
+        def persist(self, mark):
+            return False
+
+    with started(tmp_path, Deferring) as group:
+        group.propose(ROWS)
+        assert group.upgrade() == 2
+        assert query(group, "SELECT count(*) FROM parent") == [(2,)]
+
+
 def test_an_upgrade_that_is_refused_makes_no_trial(tmp_path):
     kinds = {1: with_scripts(FAMILY, UNIQUE), 2: with_scripts(FAMILY), 3: with_scripts(FAMILY)}
     with simulate(tmp_path, kinds) as simulation:
