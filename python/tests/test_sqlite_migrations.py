@@ -172,6 +172,27 @@ def test_inserted_statistics_count_at_once_unless_0_1_4_accepts_the_script(tmp_p
         assert f"USING INDEX {index}" in group.propose(PLAN)[0][-1]
 
 
+@pytest.mark.parametrize("start", ["", SWITCH])
+@pytest.mark.parametrize(
+    "statements",
+    [
+        ("SAVEPOINT s", "ANALYZE t", "ROLLBACK TO s"),
+        ("INSERT INTO sqlite_stat1 VALUES ('t', 'a', '999 999'), ('t', 'b', '999 1')",),
+    ],
+)
+def test_a_trial_changes_no_query_plan_of_its_member(tmp_path, start, statements):
+    kinds = dict.fromkeys((1, 2, 3), with_scripts(start + INDEXED, ""))
+    with simulate(tmp_path, kinds) as simulation:
+        for id in kinds:
+            simulation.group(id).snapshot()
+            simulation.restart(id)
+        group = simulation.group(1)
+        group.propose("db.executemany('INSERT INTO t VALUES (1, ?)', zip(range(99)))")
+        group.propose(sql(*statements))
+        assert group.upgrade() == 2
+        assert len({simulation.group(id).propose(PLAN)[0][-1] for id in kinds}) == 1
+
+
 def test_a_trial_undoes_no_command_that_persist_has_left_uncommitted(tmp_path):
     class Deferring(with_scripts(FAMILY, "")):
         def persist(self, mark):

@@ -19,6 +19,8 @@ _DEFINITIONS = (
     sqlite3.SQLITE_ALTER_TABLE,
     sqlite3.SQLITE_CREATE_TRIGGER,
 )
+_WRITES = (sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_DELETE)
+_STATISTICS = ("sqlite_stat1", "sqlite_stat4")
 
 
 class GuardedConnection(CursorOwner):
@@ -36,7 +38,9 @@ class GuardedConnection(CursorOwner):
             PRAGMA temp_store = {"DEFAULT" if _has_temporary_folder() else "MEMORY"};
         """)
         self._is_trusted = self._has_new_schema = self._has_second_rules = False
-        self._has_changes = self._has_new_statistics = False
+        self._has_changes = False
+        # Whether the query planner's statistics in memory may differ from the stored ones.
+        self._has_new_statistics = False
         self._functions = Functions()
         # Why the authorizer has refused a statement. SQLite says only "not authorized".
         self._refusal: str | None = None
@@ -168,6 +172,7 @@ class GuardedConnection(CursorOwner):
         """Have the next statement read the schema and its statistics, as a new connection would. A
         rollback alone keeps the statistics of ANALYZE in memory."""
         self._run("PRAGMA writable_schema = RESET")
+        self._has_new_statistics = False
 
     @contextmanager
     def _change(self, position: At | int) -> Generator[None]:
@@ -176,8 +181,7 @@ class GuardedConnection(CursorOwner):
         # The write gives `lastrowid` and `changes()` the same value on all members.
         reset = "REPLACE INTO raft_mark VALUES (0, NULL)"
         self._in_transaction("PRAGMA query_only = OFF", reset, "SAVEPOINT raft_mark")
-        self._has_changes = True
-        self._has_new_schema = self._has_new_statistics = False
+        self._has_changes, self._has_new_schema = True, False
         self._on_statement()
         self._functions.position, self._functions.draws = position, 0
         try:
@@ -188,8 +192,6 @@ class GuardedConnection(CursorOwner):
         except Rejected as rejection:
             self._note_context(rejection)
             self._in_transaction("ROLLBACK TO raft_mark", "RELEASE raft_mark")
-            if self._has_new_statistics and self._has_second_rules:
-                self._reload_schema()
             raise
         except BaseException as error:
             self._explain(error)
@@ -198,6 +200,9 @@ class GuardedConnection(CursorOwner):
         finally:
             self._functions.position = None
             self._run("PRAGMA query_only = ON")
+            # Otherwise a member that restarts would choose other query plans than the rest.
+            if self._has_new_statistics and self._has_second_rules:
+                self._reload_schema()
 
     def _in_transaction(self, *statements: str) -> None:
         if self._failure:
@@ -229,7 +234,8 @@ class GuardedConnection(CursorOwner):
         if self._is_trusted:
             return sqlite3.SQLITE_OK
         self._has_new_schema |= action in _DEFINITIONS
-        self._has_new_statistics |= action == sqlite3.SQLITE_ANALYZE
+        if action == sqlite3.SQLITE_ANALYZE or (action in _WRITES and first in _STATISTICS):
+            self._has_new_statistics = True
         # Each statement of each cursor passes here, and needs a new reading of the clock.
         self._functions.time_of_read = None
         refusal = self._why_refused(action, (first or "").lower(), (second or "").lower(), schema)

@@ -86,6 +86,9 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
     """
     if db._has_changes:  # The subclass's `persist` has not committed.
         return
+    if db._has_new_statistics:  # Only this member would load them, and then plan differently.
+        log_warning("the upgrade makes no trial, because SQLite's statistics have changed")
+        return
     had_second_rules = db._has_second_rules
     try:
         db._abandon()
@@ -124,9 +127,8 @@ def _execute(db: GuardedConnection, number: int, script: str) -> None:
         if broken := db._query('SELECT "table" FROM pragma_foreign_key_check LIMIT 1'):
             raise Rejected(f"it violates a foreign key of the table {broken[0][0].decode()}")
         db._query("INSERT INTO raft_migrations VALUES (?, ?)", number, " ".join(script.split()))
-    # A dump inserts statistics. If only restarted members read them, query plans would differ.
-    # But a script that 0.1.4 accepts must leave the same plans as there.
-    if db._has_second_rules or len(needed) < len(statements):
+    # Load a dump's statistics under the first rules too, unless 0.1.4 accepts the script.
+    if len(needed) < len(statements):
         db._reload_schema()
 
 
