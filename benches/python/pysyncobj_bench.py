@@ -37,9 +37,11 @@ def main():
     addresses = [f"127.0.0.1:{one.getsockname()[1]}" for one in sockets]
     for one in sockets:
         one.close()
-    # Tick the members from the loop below instead of from background threads, and reduce the pause
-    # between appends to 1 ms.
-    conf = SyncObjConf(autoTick=False, appendEntriesPeriod=0.001, commandsQueueSize=1 << 20)
+    # Tick the members from the loop below instead of from background threads. A single entry is
+    # cheapest if it is sent at once. A batch is cheapest in one append, for which the leader waits
+    # for its timer, so the timer is reduced to 1 ms.
+    sending = {"appendEntriesUseBatch": False} if batch == 1 else {"appendEntriesPeriod": 0.001}
+    conf = SyncObjConf(autoTick=False, commandsQueueSize=1 << 20, **sending)
     members = [Log(own, [o for o in addresses if o != own], conf) for own in addresses]
     end = time.monotonic() + LIMIT_SECONDS
 
