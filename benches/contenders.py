@@ -75,6 +75,27 @@ class Gcc(Build):
             compile_c(path, *flags, str(source), "benches/c/bench.c", *libraries)
 
 
+class NewLibraft(Gcc):
+    """Builds the program for libraft 0.22 together with the library's sources, without its older
+    interface and its I/O."""
+
+    def make(self):
+        from host.builds import new_libraft_sources
+        tree, folder = new_libraft_sources(), OUT / "libraft"
+        folder.mkdir(parents=True, exist_ok=True)
+        # The sources include the header by a relative path, so they are copied with it.
+        for part in ("src", "include"):
+            shutil.copytree(tree / part, folder / part, dirs_exist_ok=True)
+        header = (tree / "include" / "raft.h.in").read_text()
+        (folder / "include" / "raft.h").write_text(header.replace("@enable_v0@", "no"))
+        unused = ("uv", "fixture", "legacy", "log", "snapshot", "syscall")
+        sources = [p for p in sorted(folder.glob("src/*.c")) if not p.stem.startswith(unused)]
+        run("cc", "-O2", "-DNDEBUG", "-D_GNU_SOURCE", "-r", "-o", "raft.o", *sources, cwd=folder)
+        for path, flags in ((self.path, []), (self.counted[0], ["-DCOUNT"])):
+            compile_c(path, *flags, "-isystem", str(folder / "include"), "benches/c/c_raft_step.c",
+                      "benches/c/bench.c", str(folder / "raft.o"))
+
+
 class Go(Build):
     @classmethod
     def of(cls, module):
@@ -152,6 +173,8 @@ class Contender:
             return "Go is not installed"
         if self.build.path.name == "c-raft" and not Path("/usr/include/raft.h").exists():
             return "libraft-dev is not installed"
+        if isinstance(self.build, NewLibraft) and not shutil.which("apt-get"):
+            return "apt-get, which fetches libraft's sources, is not installed"
         return None
 
 
@@ -159,6 +182,7 @@ CORE = Cargo.of("bench-raftcore")
 GO = Go.of("raftcore")
 RAFT_RS = Cargo.of("bench-raft-rs")
 C_RAFT = Gcc.of("c-raft")
+NEW_C_RAFT = NewLibraft.of("c-raft-step")
 WITH_GROWTH = frozenset(["W1", "W2", "W3", "W4", "W5", "W8", "W9"])
 
 CONTENDERS = [
@@ -169,18 +193,24 @@ CONTENDERS = [
     Contender("raftcore-go-bytes", "the same, with messages as bytes", GO, ("form=bytes",),
               frozenset(["W2", "W5"])),
     Contender("raft-rs", "raft 0.7.0, its MemStorage", RAFT_RS, workloads=WITH_GROWTH),
-    Contender("raft-rs-best", "raft 0.7.0, a storage without lock or clone", RAFT_RS,
-              ("storage=best",), frozenset(["W1", "W2", "W4"])),
+    Contender("raft-rs-best", "raft 0.7.0, a storage without lock or clone, and batch_append",
+              RAFT_RS, ("storage=best", "batch_append=1"), frozenset(["W1", "W2", "W4"])),
+    Contender("openraft", "openraft 0.10.2, with its tasks and channels: its engine is private",
+              Cargo.of("bench-openraft"), workloads=frozenset(["W1", "W4"])),
     Contender("etcd-raft", "go.etcd.io/raft/v3 3.7.0", Go.of("etcd37")),
     Contender("etcd-raft-3.6", "go.etcd.io/raft/v3 3.6.0", Go.of("etcd36")),
     Contender("c-raft", "libraft 0.15, a heartbeat after each batch: like for like", C_RAFT,
               ("flush=1",), frozenset(["W1", "W4"])),
+    Contender("c-raft-0.22", "libraft 0.22.1 through raft_step, a heartbeat after each batch",
+              NEW_C_RAFT, ("flush=1",), frozenset(["W1", "W4"])),
     Contender("raftcore-python", "the package raftcore on CPython, messages as bytes",
               Python.of("raftcore-python"), workloads=frozenset(["W2", "W4"])),
     Contender("pysyncobj", "PySyncObj 0.3.17 on CPython, over the loopback",
               Python.of("pysyncobj-bench"), workloads=frozenset(["W2"])),
     Contender("c-raft-late", "libraft 0.15, followers hear of a commit with the next append",
               C_RAFT, (), frozenset(["W1", "W3"])),
+    Contender("c-raft-0.22-late", "the same for libraft 0.22.1, through raft_step", NEW_C_RAFT,
+              (), frozenset(["W1"])),
     Contender("floor", "the driver loop and a log that is passed on: no Raft",
               Cargo.of("bench-floor"), workloads=frozenset(["W1", "W4"])),
     *(Contender(name, about, Services.all(), (f"system={name}", f"root={ROOT}"),
@@ -189,7 +219,7 @@ CONTENDERS = [
           ("kv-c", "three nodes of examples/core/kv-c"),
           ("kv-go", "three nodes of examples/core/kv-go"),
           ("kv-python", "three nodes of examples/core/kv-python"),
-          ("etcd", "etcd 3.6.8 itself, over gRPC"),
-          ("raftexample", "etcd's contrib/raftexample 3.6.8; a write counts when it can be read"),
+          ("etcd", "etcd 3.7.5 itself, over gRPC"),
+          ("raftexample", "etcd's contrib/raftexample 3.7.3; a write counts when it can be read"),
       )),
 ]
