@@ -14,6 +14,7 @@
 //! | `spread FLIGHT BYTES SECONDS` | writes to the groups that it leads, each in turn |
 //! | `read FLIGHT SECONDS`, `local FLIGHT SECONDS` | reads group 1, with or without a quorum |
 //! | `beside KIND SECONDS` | writes to group 1; stalls group 2 in `apply`, `read` or `callback` |
+//! | `mixed KIND SECONDS` | times reads of group 1, `local` or `read`, while one thread writes |
 //! | `syncs` | says how often the log was synced |
 
 use std::error::Error;
@@ -31,8 +32,7 @@ use raftcore_host::{
 /// The prefix of a command or query that makes the state machine sleep. The number of seconds
 /// follows the prefix.
 const SLOW: &str = "sleep ";
-/// The interval between writes in the function `beside`, which writes to one group while another
-/// group is slow.
+/// The interval between the timed calls of the functions `beside` and `mixed`.
 const PACE: Duration = Duration::from_millis(2);
 
 struct Counter(u64);
@@ -156,8 +156,46 @@ fn beside(fast: &Group, slow: &Group, kind: &str, time: Duration) {
     report(time, outcomes.iter().take(count as usize).chain(slow_outcome.iter().take(1)));
 }
 
+/// Times the reads of `reader` while one thread writes to `group`. The reads start at a fixed pace
+/// and do not wait for each other: a reader that waited would make most of its reads between two
+/// syncs.
+fn mixed(group: &Group, reader: &Group, time: Duration) -> Result<(), raftcore_host::Error> {
+    let (began, count) = (Instant::now(), time.div_duration_f64(PACE) as u32);
+    let (done, outcomes) = channel();
+    let write = || -> Outcome {
+        let mut took = Vec::new();
+        while took.is_empty() || began.elapsed() < time {
+            let start = Instant::now();
+            group.propose([7; 16])?;
+            took.push(start.elapsed());
+        }
+        Ok(took)
+    };
+    let mut writes = std::thread::scope(|scope| {
+        let writer = scope.spawn(write);
+        for due in (1..=count).map(|turn| began + PACE * turn) {
+            sleep(due.saturating_duration_since(Instant::now()));
+            let (done, start) = (done.clone(), Instant::now());
+            let callback =
+                move |answer: Answer| done.send(answer.map(|_| vec![start.elapsed()])).unwrap();
+            reader.read_with(Vec::new(), Box::new(callback));
+        }
+        writer.join().unwrap()
+    })?;
+    writes.sort_unstable();
+    let [min, p50] = [0, writes.len() / 2].map(|rank| writes[rank].as_micros());
+    let reads = figures(time, outcomes.iter().take(count as usize));
+    say(&format!(r#"{{{reads}, "write_min": {min}, "write_p50": {p50}}}"#));
+    Ok(())
+}
+
 fn report(elapsed: Duration, outcomes: impl Iterator<Item = Outcome>) {
     say(r#"{"end": true}"#);
+    say(&format!("{{{}}}", figures(elapsed, outcomes)));
+}
+
+/// The figures of a measurement, as the fields of a JSON object.
+fn figures(elapsed: Duration, outcomes: impl Iterator<Item = Outcome>) -> String {
     let (mut took, mut fails) = (Vec::new(), 0);
     for outcome in outcomes {
         match outcome {
@@ -172,7 +210,7 @@ fn report(elapsed: Duration, outcomes: impl Iterator<Item = Outcome>) {
     let (n, secs) = (took.len(), elapsed.as_secs_f64());
     let [p50, p99] = [50, 99]
         .map(|share| took.get(n * share / 100).map_or(0.0, |took| took.as_secs_f64() * 1e6));
-    say(&format!(r#"{{"n": {n}, "secs": {secs}, "fails": {fails}, "p50": {p50}, "p99": {p99}}}"#));
+    format!(r#""n": {n}, "secs": {secs}, "fails": {fails}, "p50": {p50}, "p99": {p99}"#)
 }
 
 fn leads(group: &Group) -> bool {
@@ -244,6 +282,8 @@ fn obey(order: &str, host: &Host, groups: &mut Vec<Group>) -> Result<(), Box<dyn
             measure(vec![groups[0].local(0)], flight.parse()?, None, time(seconds)?);
         }
         ["beside", kind, seconds] => beside(&groups[0], &groups[1], kind, time(seconds)?),
+        ["mixed", "read", seconds] => mixed(&groups[0], &groups[0], time(seconds)?)?,
+        ["mixed", "local", seconds] => mixed(&groups[0], &groups[0].local(0), time(seconds)?)?,
         ["syncs"] => say(&host.metrics().log.syncs.to_string()),
         _ => return Err(format!("unknown order: {order}").into()),
     }

@@ -8,7 +8,7 @@ import os
 import shutil
 import statistics
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Self
 
@@ -18,13 +18,15 @@ from tables import Figures
 
 GOMAXPROCS = os.environ.get("GOMAXPROCS") or str(len(os.sched_getaffinity(0)))
 
+Program = Sequence[Path | str]
 Turn = Callable[[float], Figures]
 """A function that runs one benchmark measurement for a given number of seconds, and returns its
 results."""
 
 
 class MemberError(Exception):
-    """Raised when a member's process has exited or has not responded in time."""
+    """Raised when a member's process has exited, has not responded in time, or has reported
+    figures that cannot be right."""
 
 
 def kernel_workers() -> dict[str, float]:
@@ -42,11 +44,11 @@ class Member:
     """A member's process, which reads commands from standard input. It responds with lines that
     consist of `@` followed by JSON."""
 
-    def __init__(self, name: str, number: int, folder: Path, port: int | None) -> None:
+    def __init__(self, program: Program, number: int, folder: Path, port: int | None) -> None:
         self.number, self.folder, self.log = number, folder, folder.with_suffix(".txt")
         folder.mkdir(parents=True)
         self.log.write_text("")
-        command = (*PROGRAMS[name], number, folder, *([port] if port else []))
+        command = (*program, number, folder, *([port] if port else []))
         env = {"GOMAXPROCS": GOMAXPROCS}
         self.process = Process(*command, folder=Path.cwd(), log=self.log, env=env)
         self.tell = self.process.tell
@@ -84,15 +86,18 @@ class Member:
 
 class Cluster:
     """Three member processes of one benchmark program. If `port` is given, member N listens at
-    `port` + N."""
+    `port` + N. `program` replaces the usual command of the contender `name`."""
 
-    def __init__(self, name: str, folder: Path, port: int | None = None) -> None:
+    def __init__(
+        self, name: str, folder: Path, port: int | None = None, program: Program = ()
+    ) -> None:
+        program = program or PROGRAMS[name]
         self.began, self.port = time.monotonic(), port
         prefix = f"{name}-{port}" if port else name
         with contextlib.ExitStack() as started:
             self.members = []
             for number in (1, 2, 3):
-                self.members.append(Member(name, number, folder / f"{prefix}-{number}", port))
+                self.members.append(Member(program, number, folder / f"{prefix}-{number}", port))
                 started.callback(self.members[-1].stop)
             for member in self.members:
                 member.hear()
@@ -140,6 +145,7 @@ class Cluster:
         )
         found = [member.hear() for member in orders]
         for member, one in zip(orders, found, strict=True):
+            check_applied(one, member.log)
             if one["fails"]:
                 print(f"{one['fails']} calls failed: see {member.log}", flush=True)
         return {
@@ -151,6 +157,14 @@ class Cluster:
             # If several members report latencies, take the highest value of each percentile.
             **{key: max(one.get(key, 0) for one in found) for key in ("p50", "p99")},
         }
+
+
+def check_applied(found: Figures, log: Path) -> None:
+    """Refuses a measurement in which more writes were acknowledged than applied. The programs in Go
+    report both numbers, because their batcher and their asynchronous calls could get that wrong."""
+    if "applied" in found and found["applied"] < found["acknowledged"]:
+        counts = f"{found['acknowledged']} writes were acknowledged, {found['applied']} applied"
+        raise MemberError(f"{counts}: see {log.name}")
 
 
 def turns_of(order: str) -> int:

@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 from pathlib import Path
 
+from builds import PROGRAMS
 from members import Cluster, Turn, add_up, take_turns, turns_of
 from tables import Figures, Results, ratios
 
@@ -26,7 +27,8 @@ class Groups(Cluster):
     """A cluster in which the members open groups on request."""
 
     def __init__(self, name: str, folder: Path, port: int, count: int) -> None:
-        super().__init__(name, folder, port)
+        flags = ["-groups"] if name == DRAGONBOAT else []
+        super().__init__(name, folder, port, [*PROGRAMS[name], *flags])
         self.name, self.count = name, count
         groups = f"{count:,} groups" if count > 1 else "one group"
         self.label = f"{'raftcore' if name == OURS else name}, {groups}"

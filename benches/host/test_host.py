@@ -1,13 +1,21 @@
 #!/usr/bin/env python3
-"""Tests how the host's benchmarks aggregate their figures, and that they report failed calls."""
+"""Tests how the host's benchmarks aggregate their figures, that they report failed calls, and that
+the slow disk delays syncs and nothing else."""
 
+import subprocess
+import sys
 import unittest
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from members import Turn, add_up
+from builds import SLOW_SYNCS, build  # first, because it extends the import path
+
+import failover
+import slow_disk
+from members import Cluster, MemberError, Turn, add_up, check_applied
 from rows import Run
 from tables import Results, medians, ratios, table
+from variants import orders_of
 
 TURN = {
     "calls": 100,
@@ -18,6 +26,27 @@ TURN = {
     "p50": 500,
     "p99": 900,
 }
+# Member 2 fails its first write and acknowledges the second. Member 3 never answers.
+MOCK_MEMBER = """
+import sys, time
+print("@true")
+for fails in (1, 0) if sys.argv[1] == "2" else ():
+    input()
+    time.sleep(0.1)
+    print('@{"fails": %d}' % fails)
+sys.stdin.read()
+"""
+TIMED_CALLS = """
+import os, timeit
+file = os.open("log", os.O_CREAT | os.O_WRONLY)
+for call in (
+    lambda: os.fsync(file),
+    lambda: os.fdatasync(file),
+    lambda: os.pwritev(file, [b"x"], 0, os.RWF_DSYNC),
+    lambda: os.pwritev(file, [b"x"], 0, os.RWF_APPEND),
+):
+    print(timeit.timeit(call, number=1))
+"""
 
 
 def turn_with(**figures: float) -> Turn:
@@ -56,6 +85,55 @@ class Figures(unittest.TestCase):
     def test_the_table_reports_awake_groups_only_if_there_are_any(self) -> None:
         self.assertNotIn("awake", table({"ours": [{"rest cpu": 1, "awake": 0}]}))
         self.assertIn("groups still awake", table({"ours": [{"rest cpu": 70, "awake": 9}]}))
+
+    def test_a_write_that_was_acknowledged_but_not_applied_is_refused(self) -> None:
+        check_applied({"acknowledged": 7, "applied": 8}, Path("log"))
+        with self.assertRaisesRegex(MemberError, "8 writes were acknowledged, 7 applied"):
+            check_applied({"acknowledged": 8, "applied": 7}, Path("log"))
+
+    def test_only_many_writes_to_a_peer_in_go_get_a_batcher(self) -> None:
+        self.assertEqual(
+            orders_of("hashicorp", "write 256 16"),
+            {
+                "hashicorp": "write 256 16",
+                "hashicorp, asynchronous": "async 256 16",
+                "hashicorp, with a batcher": "packed 256 16",
+            },
+        )
+        self.assertEqual(orders_of("hashicorp", "write 1 16"), {"hashicorp": "write 1 16"})
+        self.assertNotIn("packed 256 16", orders_of("raftcore-go", "write 256 16").values())
+        self.assertEqual(orders_of("libraft-0.22", "read 256"), {})
+
+    def test_nine_of_ten_failovers_are_within_the_second_slowest(self) -> None:
+        found = failover.summarise([{"seconds": n, "fails": n == 3} for n in range(10, 0, -1)])
+        self.assertEqual((found["failover"], found["failover p90"], found["fails"]), (5.5, 9, 1))
+
+    def test_a_write_that_escaped_the_slow_disk_is_refused(self) -> None:
+        found = {"p50": 7000, "p99": 9000, "fails": 0, "write_min": 10_100, "write_p50": 11_000}
+        self.assertEqual(slow_disk.figures("ours", found)["write_p50"], 11)
+        with self.assertRaisesRegex(MemberError, "not delayed: a write took 0.4 ms"):
+            slow_disk.figures("ours", found | {"write_min": 400})
+
+
+class Processes(unittest.TestCase):
+    def test_the_failover_ends_at_the_first_write_that_succeeds(self) -> None:
+        with (
+            TemporaryDirectory() as folder,
+            Cluster("mock", Path(folder), program=[sys.executable, "-uc", MOCK_MEMBER]) as cluster,
+        ):
+            found = failover.kill(cluster, cluster.members[0])
+            self.assertEqual(cluster.members[0].process.wait(), -9)
+        self.assertEqual(found["fails"], 1)
+        self.assertGreaterEqual(found["seconds"], 0.2)
+
+    def test_the_slow_disk_delays_each_kind_of_sync_but_no_other_write(self) -> None:
+        build(["slow-syncs"])
+        # The folder is in memory, so that a busy disk cannot make a call slow.
+        with TemporaryDirectory(dir="/dev/shm") as folder:
+            command = [SLOW_SYNCS, "300", sys.executable, "-c", TIMED_CALLS]
+            output = subprocess.check_output(command, cwd=folder, text=True, timeout=60)
+        is_delayed = [float(seconds) >= 0.3 for seconds in output.split()]
+        self.assertEqual(is_delayed, [True, True, True, False])
 
 
 if __name__ == "__main__":

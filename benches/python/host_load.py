@@ -1,8 +1,8 @@
-"""Benchmarks a group of three hosts. Start three processes, each as `host_load.py ID FOLDER`.
+"""Benchmarks a group of three hosts. Start three processes, each as `host_load.py ID FOLDER PORT`.
 
 Like `examples/host/load.rs`, this program reads commands from standard input: `leader`,
-`write FLIGHT BYTES SECONDS`, `read FLIGHT SECONDS` and `quit`. FLIGHT is the number of tasks that
-call the group from one event loop. If FLIGHT is 1, the blocking API is used.
+`write FLIGHT BYTES SECONDS`, `read FLIGHT SECONDS`, `fill 1` and `quit`. FLIGHT is the number of
+tasks that call the group from one event loop. If FLIGHT is 1, the blocking API is used.
 """
 
 import asyncio
@@ -95,8 +95,8 @@ def one(group, command, seconds):
 
 
 async def main():
-    id, folder = int(sys.argv[1]), sys.argv[2]
-    members = {number: f"127.0.0.1:{7300 + number}" for number in (1, 2, 3)}
+    id, folder, port = int(sys.argv[1]), sys.argv[2], int(sys.argv[3])
+    members = {number: f"127.0.0.1:{port + number}" for number in (1, 2, 3)}
     async with aio.Host(folder, id=id, members=members) as host:
         group = await host.group(Counter())
         say({"up": True})
@@ -111,6 +111,9 @@ async def main():
                         one(group._waiting, command, float(rest[-1]))
                     else:
                         await many(group, int(flight), command, float(rest[-1]))
+                case ["fill", "1"]:
+                    await group.propose(bytes(16))
+                    say({"fails": 0})
                 case _:
                     break
 

@@ -3,7 +3,7 @@ module github.com/raftcore/raftcore/benches/host
 go 1.26.0
 
 require (
-	github.com/hashicorp/raft v1.7.2
+	github.com/hashicorp/raft v1.7.3
 	github.com/hashicorp/raft-wal v0.4.0
 	github.com/lni/dragonboat/v4 v4.0.0-20221229082114-168790480b9e
 	github.com/raftcore/raftcore/bindings/go v0.0.0

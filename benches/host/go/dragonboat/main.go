@@ -1,18 +1,16 @@
 // Command dragonboat runs one member of a replicated counter, built on dragonboat and its log store
-// Tan. Usage: dragonboat ID FOLDER. With a third argument, PORT, it runs many groups, like
+// Tan. Usage: dragonboat [-groups] ID FOLDER PORT. With -groups, it runs many groups, like
 // benches/host/groups.rs.
 package main
 
 import (
-	"context"
-	"encoding/binary"
+	"flag"
 	"fmt"
 	"io"
-	"os"
-	"strconv"
 	"time"
 
 	"github.com/lni/dragonboat/v4"
+	"github.com/lni/dragonboat/v4/client"
 	"github.com/lni/dragonboat/v4/config"
 	"github.com/lni/dragonboat/v4/logger"
 	"github.com/lni/dragonboat/v4/plugin/tan"
@@ -23,34 +21,41 @@ import (
 
 const timeout = 10 * time.Second
 
-type counter struct{ count uint64 }
+// counter is a concurrent state machine, which gets its entries in batches and needs no lock.
+type counter struct{ *load.Counter }
 
-func (c *counter) Update(entry statemachine.Entry) (statemachine.Result, error) {
-	load.SleepIfAsked(entry.Cmd)
-	c.count++
-	return statemachine.Result{Value: c.count}, nil
+func (c counter) Update(entries []statemachine.Entry) ([]statemachine.Entry, error) {
+	for i := range entries {
+		load.SleepIfAsked(entries[i].Cmd)
+		entries[i].Result.Value = c.ApplyEntry(entries[i].Cmd)
+	}
+	return entries, nil
 }
-func (c *counter) Lookup(query any) (any, error) {
+func (c counter) Lookup(query any) (any, error) {
 	load.SleepIfAsked(query.([]byte))
-	return c.count, nil
+	return c.Load(), nil
 }
-func (c *counter) SaveSnapshot(
-	out io.Writer, _ statemachine.ISnapshotFileCollection, _ <-chan struct{},
+func (c counter) PrepareSnapshot() (any, error) { return c.Copy(), nil }
+func (c counter) SaveSnapshot(
+	prepared any, out io.Writer, _ statemachine.ISnapshotFileCollection, _ <-chan struct{},
 ) error {
-	return binary.Write(out, binary.LittleEndian, c.count)
+	return prepared.(*load.Counter).Save(out)
 }
-func (c *counter) RecoverFromSnapshot(
+func (c counter) RecoverFromSnapshot(
 	from io.Reader, _ []statemachine.SnapshotFile, _ <-chan struct{},
 ) error {
-	return binary.Read(from, binary.LittleEndian, &c.count)
+	return c.Restore(from)
 }
-func (c *counter) Close() error { return nil }
+func (c counter) Close() error { return nil }
 
 type node struct {
 	*dragonboat.NodeHost
 	id, port uint64
 	// hasMany is true if the node runs many groups.
 	hasMany bool
+	// first is the state of group 1, and session is the session for writes to that group.
+	first   load.Counter
+	session *client.Session
 }
 
 func (n *node) address(id uint64) string { return fmt.Sprintf("127.0.0.1:%d", n.port+id) }
@@ -63,6 +68,10 @@ func (n *node) start(folder string) (err error) {
 	// dragonboat's default store, Pebble.
 	if !n.hasMany {
 		options.Expert.LogDBFactory = tan.Factory
+		// One group needs only one worker of each kind.
+		options.Expert.Engine = config.EngineConfig{
+			ExecShards: 1, CommitShards: 1, ApplyShards: 1, SnapshotShards: 1, CloseShards: 1,
+		}
 	}
 	if n.NodeHost, err = dragonboat.NewNodeHost(options); err != nil || n.hasMany {
 		return err
@@ -72,8 +81,12 @@ func (n *node) start(folder string) (err error) {
 
 func (n *node) Open(group uint64) error {
 	members := map[uint64]dragonboat.Target{1: n.address(1), 2: n.address(2), 3: n.address(3)}
-	create := func(_, _ uint64) statemachine.IStateMachine { return &counter{} }
-	return n.StartReplica(members, false, create, config.Config{
+	state := &load.Counter{}
+	if group == 1 {
+		state, n.session = &n.first, n.GetNoOPSession(group)
+	}
+	create := func(_, _ uint64) statemachine.IConcurrentStateMachine { return counter{state} }
+	return n.StartConcurrentReplica(members, false, create, config.Config{
 		ReplicaID: n.id, ShardID: group, ElectionRTT: 10, HeartbeatRTT: 1, CheckQuorum: true,
 		Quiesce: n.hasMany,
 	})
@@ -88,23 +101,55 @@ func (n *node) Leader(group uint64) uint64 {
 	return 0
 }
 
+// finish waits for a request, calls `then` if it succeeded, and releases the request. Unlike
+// SyncPropose and SyncRead, this needs no context with a timer for each call.
+func finish(request *dragonboat.RequestState, err error, then func() error) error {
+	if err != nil {
+		return err
+	}
+	defer request.Release()
+	if result := <-request.AppliedC(); !result.Completed() {
+		return fmt.Errorf("the request did not complete: %+v", result)
+	}
+	return then()
+}
+
+func (n *node) startWrite(session *client.Session, command []byte) func() error {
+	request, err := n.Propose(session, command, timeout)
+	return func() error { return finish(request, err, func() error { return nil }) }
+}
+
+func (n *node) startQuery(group uint64, query []byte) func() error {
+	request, err := n.ReadIndex(group, timeout)
+	return func() error {
+		return finish(request, err, func() error {
+			_, err := n.ReadLocalNode(request, query)
+			return err
+		})
+	}
+}
+
 func (n *node) WriteTo(group uint64, command []byte) error {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
-	_, err := n.SyncPropose(ctx, n.GetNoOPSession(group), command)
+	return n.startWrite(n.GetNoOPSession(group), command)()
+}
+
+func (n *node) WriteDuringElection(command []byte) error {
+	load.Retry(func() error { return n.Write(command) })
+	return nil
+}
+
+func (n *node) ReadLocally() error {
+	_, err := n.StaleRead(1, []byte(nil))
 	return err
 }
 
-func (n *node) Query(group uint64, query []byte) error {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
-	_, err := n.SyncRead(ctx, group, query)
-	return err
-}
-
-func (n *node) Leads() bool                { return n.Leader(1) == n.id }
-func (n *node) Write(command []byte) error { return n.WriteTo(1, command) }
-func (n *node) Read() error                { return n.Query(1, nil) }
+func (n *node) Query(group uint64, query []byte) error { return n.startQuery(group, query)() }
+func (n *node) StartWrite(command []byte) func() error { return n.startWrite(n.session, command) }
+func (n *node) StartRead() func() error                { return n.startQuery(1, nil) }
+func (n *node) Write(command []byte) error             { return n.StartWrite(command)() }
+func (n *node) Read() error                            { return n.Query(1, nil) }
+func (n *node) Leads() bool                            { return n.Leader(1) == n.id }
+func (n *node) Applied() uint64                        { return n.first.Load() }
 
 func main() {
 	for _, name := range []string{
@@ -113,13 +158,12 @@ func main() {
 	} {
 		logger.GetLogger(name).SetLevel(logger.ERROR)
 	}
-	n := &node{port: 21100, hasMany: len(os.Args) > 3}
-	n.id, _ = strconv.ParseUint(os.Args[1], 10, 64)
-	if n.hasMany {
-		n.port, _ = strconv.ParseUint(os.Args[3], 10, 64)
-	}
-	if err := n.start(os.Args[2]); err != nil {
+	hasMany := flag.Bool("groups", false, "open groups on request")
+	id, folder, port := load.Arguments()
+	n := &node{id: id, port: port, hasMany: *hasMany}
+	if err := n.start(folder); err != nil {
 		panic(err)
 	}
+	load.PackedInFlight = 2 // measures better than one
 	load.Serve(n)
 }

@@ -1,13 +1,11 @@
 // Command hashicorp runs one member of a replicated counter, built on hashicorp/raft and raft-wal.
+// Usage: hashicorp ID FOLDER PORT.
 package main
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"strconv"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -16,20 +14,33 @@ import (
 	"github.com/raftcore/raftcore/benches/host/load"
 )
 
-const timeout = 10 * time.Second
+const (
+	timeout = 10 * time.Second
+	// cachedEntries is the size of the LogCache, which saves the leader from reading back the
+	// entries that it sends and applies.
+	cachedEntries = 4096
+)
 
-type counter struct{ count uint64 }
+type counter struct{ *load.Counter }
 
-func (c *counter) Apply(*raft.Log) any {
-	c.count++
-	return c.count
+func (c *counter) Apply(entry *raft.Log) any { return c.ApplyEntry(entry.Data) }
+
+// ApplyBatch makes the counter a [raft.BatchingFSM].
+func (c *counter) ApplyBatch(entries []*raft.Log) []any {
+	results := make([]any, len(entries))
+	for i, entry := range entries {
+		if entry.Type == raft.LogCommand {
+			results[i] = c.Apply(entry)
+		}
+	}
+	return results
 }
-func (c *counter) Snapshot() (raft.FSMSnapshot, error) { return &counter{c.count}, nil }
+func (c *counter) Snapshot() (raft.FSMSnapshot, error) { return &counter{c.Copy()}, nil }
 func (c *counter) Restore(from io.ReadCloser) error {
-	return errors.Join(binary.Read(from, binary.LittleEndian, &c.count), from.Close())
+	return errors.Join(c.Counter.Restore(from), from.Close())
 }
 func (c *counter) Persist(sink raft.SnapshotSink) error {
-	if err := binary.Write(sink, binary.LittleEndian, c.count); err != nil {
+	if err := c.Save(sink); err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
 	return sink.Close()
@@ -38,13 +49,17 @@ func (c *counter) Release() {}
 
 type node struct {
 	*raft.Raft
-	log *wal.WAL
+	log   *wal.WAL
+	state *counter
 }
 
-func address(id int) string { return fmt.Sprintf("127.0.0.1:%d", 21200+id) }
-
-func open(id int, folder string) (*node, error) {
+func open(id uint64, folder string, port uint64) (*node, error) {
+	address := func(id uint64) string { return fmt.Sprintf("127.0.0.1:%d", port+id) }
 	log, err := wal.Open(folder)
+	if err != nil {
+		return nil, err
+	}
+	cache, err := raft.NewLogCache(cachedEntries, log)
 	if err != nil {
 		return nil, err
 	}
@@ -52,37 +67,52 @@ func open(id int, folder string) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
-	network, err := raft.NewTCPTransport(address(id), nil, 3, timeout, io.Discard)
+	// Without pipelining the batches are larger, and a write costs less.
+	network, err := raft.NewTCPTransportWithConfig(address(id), nil, &raft.NetworkTransportConfig{
+		MaxPool: 3, Timeout: timeout, MaxRPCsInFlight: 1,
+	})
 	if err != nil {
 		return nil, err
 	}
 	options := raft.DefaultConfig()
-	options.LocalID = raft.ServerID(strconv.Itoa(id))
+	options.LocalID = raft.ServerID(fmt.Sprint(id))
 	options.LogOutput = io.Discard
-	member, err := raft.NewRaft(options, &counter{}, log, log, snapshots, network)
+	options.BatchApplyCh = true
+	options.MaxAppendEntries = 1024 // the largest value allowed
+	state := &counter{&load.Counter{}}
+	member, err := raft.NewRaft(options, state, cache, log, snapshots, network)
 	if err != nil {
 		return nil, err
 	}
 	var members raft.Configuration
-	for id := 1; id <= 3; id++ {
+	for id := uint64(1); id <= 3; id++ {
 		members.Servers = append(members.Servers, raft.Server{
-			ID: raft.ServerID(strconv.Itoa(id)), Address: raft.ServerAddress(address(id)),
+			ID: raft.ServerID(fmt.Sprint(id)), Address: raft.ServerAddress(address(id)),
 		})
 	}
-	return &node{member, log}, member.BootstrapCluster(members).Error()
+	return &node{member, log, state}, member.BootstrapCluster(members).Error()
 }
 
-func (n *node) Leads() bool                { return n.State() == raft.Leader }
-func (n *node) Write(command []byte) error { return n.Apply(command, timeout).Error() }
+// StartWrite passes no timeout, which would cost a timer and only limit the wait for the queue.
+func (n *node) StartWrite(command []byte) func() error { return n.Apply(command, 0).Error }
 
-// Read only verifies that this member is still the leader. It reads no data, because hashicorp/raft
-// has no call that reads the state machine.
-func (n *node) Read() error { return n.VerifyLeader().Error() }
-func (n *node) Close()      { _ = errors.Join(n.Shutdown().Error(), n.log.Close()) }
+// StartRead only verifies that this member is still the leader. It reads no data, because
+// hashicorp/raft has no call that reads the state machine.
+func (n *node) StartRead() func() error { return n.VerifyLeader().Error }
+
+func (n *node) WriteDuringElection(command []byte) error {
+	load.Retry(func() error { return n.Write(command) })
+	return nil
+}
+
+func (n *node) Write(command []byte) error { return n.Apply(command, 0).Error() }
+func (n *node) Read() error                { return n.VerifyLeader().Error() }
+func (n *node) Leads() bool                { return n.State() == raft.Leader }
+func (n *node) Applied() uint64            { return n.state.Load() }
+func (n *node) Close()                     { _ = errors.Join(n.Shutdown().Error(), n.log.Close()) }
 
 func main() {
-	id, _ := strconv.Atoi(os.Args[1])
-	n, err := open(id, os.Args[2])
+	n, err := open(load.Arguments())
 	if err != nil {
 		panic(err)
 	}

@@ -12,8 +12,7 @@ const (
 	// slow is the prefix of a command or query that makes the state machine sleep. The number of
 	// seconds follows the prefix.
 	slow = "sleep "
-	// pace is the interval between writes in the benchmark command "beside", which writes to one
-	// group while another is slow.
+	// pace is the interval between the timed calls of the benchmark commands "beside" and "mixed".
 	pace = 2 * time.Millisecond
 )
 
@@ -115,7 +114,7 @@ func (m *manyGroups) beside(kind string, seconds float64) map[string]any {
 		due := began.Add(pace * time.Duration(i+1))
 		time.Sleep(time.Until(due))
 		running.Go(func() {
-			failed.note(m.WriteTo(1, make([]byte, 16)))
+			failed.note(m.WriteTo(1, make([]byte, commandBytes)))
 			took[i] = uint32(time.Since(due).Microseconds())
 		})
 	}

@@ -5,7 +5,9 @@ package load
 import (
 	"bufio"
 	"encoding/json"
+	"flag"
 	"fmt"
+	"log"
 	"os"
 	"slices"
 	"strings"
@@ -14,18 +16,44 @@ import (
 	"time"
 )
 
+// commandBytes is the size of a command where the benchmark does not choose one.
+const commandBytes = 16
+
 // Node is one member of a replicated counter.
 type Node interface {
 	Leads() bool
-	Write(command []byte) error // returns once the command is committed and applied
-	Read() error                // linearizable
+	// StartWrite begins a write. The function that it returns waits until the command is committed
+	// and applied.
+	StartWrite(command []byte) (wait func() error)
+	// StartRead begins a linearizable read.
+	StartRead() (wait func() error)
+	// Write and Read are the best blocking forms of these calls.
+	Write(command []byte) error
+	Read() error
+	// WriteDuringElection returns when a write is acknowledged, even if there is no leader yet.
+	WriteDuringElection(command []byte) error
+	// Applied returns how many commands this member's state machine has applied.
+	Applied() uint64
 	Close()
 }
 
-// Starter is a [Node] with asynchronous writes.
-type Starter interface {
-	// StartWrite begins a write, and returns the function that waits for it.
-	StartWrite(command []byte) (wait func() error)
+// Retry starts a write every millisecond until one succeeds. It does not wait for earlier attempts,
+// because a write that was forwarded to a dead leader fails only at its timeout.
+func Retry(write func() error) {
+	succeeded := make(chan struct{})
+	succeed := sync.OnceFunc(func() { close(succeeded) })
+	for {
+		go func() {
+			if write() == nil {
+				succeed()
+			}
+		}()
+		select {
+		case <-succeeded:
+			return
+		case <-time.After(time.Millisecond):
+		}
+	}
 }
 
 // A caller is a function that generates load. Each invocation blocks until one write or read
@@ -75,18 +103,25 @@ func (f *failures) note(err error) {
 func run(callers []caller, seconds float64) map[string]any {
 	var hasEnded, isCounting atomic.Bool
 	var failed failures
+	var acknowledged atomic.Uint64 // includes the warm-up
 	var running sync.WaitGroup
 	took := make([][]uint32, len(callers))
 	for i, call := range callers {
 		running.Go(func() {
+			var successes uint64
 			for !hasEnded.Load() {
-				if began, err := call(); err != nil {
+				began, err := call()
+				if err != nil {
 					failed.note(err)
 					time.Sleep(time.Millisecond)
-				} else if isCounting.Load() && !hasEnded.Load() {
+					continue
+				}
+				successes++
+				if isCounting.Load() && !hasEnded.Load() {
 					took[i] = append(took[i], uint32(time.Since(began).Microseconds()))
 				}
 			}
+			acknowledged.Add(successes)
 		})
 	}
 	time.Sleep(duration(seconds / 2))
@@ -98,7 +133,29 @@ func run(callers []caller, seconds float64) map[string]any {
 	elapsed := time.Since(began).Seconds()
 	say(map[string]any{"end": true})
 	running.Wait()
-	return summary(slices.Concat(took...), elapsed, failed.Load())
+	result := summary(slices.Concat(took...), elapsed, failed.Load())
+	result["acknowledged"] = acknowledged.Load()
+	return result
+}
+
+// runWrites measures the benchmark command "write", "async" or "packed". Its result also says how
+// many commands were applied, so that the benchmark can refuse acknowledgements without them.
+func runWrites(n Node, order string, flight int, command []byte, seconds float64) map[string]any {
+	before := n.Applied()
+	var callers []caller
+	switch order {
+	case "write":
+		callers = blocking(flight, func() error { return n.Write(command) })
+	case "async":
+		callers = []caller{pipeline(flight, func() func() error { return n.StartWrite(command) })}
+	case "packed":
+		packer := startBatcher(n.Write)
+		defer packer.stop()
+		callers = blocking(flight, func() error { return packer.write(command) })
+	}
+	result := run(callers, seconds)
+	result["applied"] = n.Applied() - before
+	return result
 }
 
 func duration(seconds float64) time.Duration {
@@ -106,7 +163,7 @@ func duration(seconds float64) time.Duration {
 }
 
 // summary returns the result of a measurement. The latencies are in microseconds.
-func summary(took []uint32, seconds float64, fails int64) map[string]any {
+func summary[T uint32 | float64](took []T, seconds float64, fails int64) map[string]any {
 	slices.Sort(took)
 	result := map[string]any{"n": len(took), "secs": seconds, "fails": fails}
 	if len(took) > 0 {
@@ -120,10 +177,28 @@ func say(value any) {
 	fmt.Printf("@%s\n", text)
 }
 
-// Serve executes commands from standard input, and returns at the first unknown command. Every node
-// supports "leader", "write FLIGHT BYTES SECONDS" and "read FLIGHT SECONDS". A [Starter] also
-// supports "async FLIGHT BYTES SECONDS". A node that implements [Groups] also supports the commands
-// in groups.go.
+// Arguments returns the arguments of every member's program: ID FOLDER PORT. Member N listens at
+// PORT + N.
+func Arguments() (id uint64, folder string, port uint64) {
+	flag.Parse()
+	if _, err := fmt.Sscan(flag.Arg(0)+" "+flag.Arg(2), &id, &port); err != nil {
+		log.Fatalf("usage: %s ID FOLDER PORT", os.Args[0])
+	}
+	return id, flag.Arg(1), port
+}
+
+// Serve executes commands from standard input, and returns at the first unknown command.
+//
+//	leader                        says whether this member leads
+//	write FLIGHT BYTES SECONDS    FLIGHT goroutines write
+//	async FLIGHT BYTES SECONDS    one goroutine keeps FLIGHT writes in flight
+//	packed FLIGHT BYTES SECONDS   FLIGHT goroutines write through the batcher
+//	read FLIGHT SECONDS           FLIGHT goroutines read
+//	async-read FLIGHT SECONDS     one goroutine keeps FLIGHT reads in flight
+//	fill 1                        one write, which outlasts an election
+//	mixed local|read SECONDS      times reads while one goroutine writes
+//
+// A node that implements [Groups] also supports the commands in groups.go.
 func Serve(n Node) {
 	say(map[string]any{"up": true})
 	lines := bufio.NewScanner(os.Stdin)
@@ -136,18 +211,23 @@ func Serve(n Node) {
 		switch order {
 		case "leader":
 			say(n.Leads())
-		case "write":
+		case "write", "async", "packed":
 			_, _ = fmt.Sscan(rest, &flight, &bytes, &seconds)
-			command := make([]byte, bytes)
-			say(run(blocking(flight, func() error { return n.Write(command) }), seconds))
-		case "async":
-			_, _ = fmt.Sscan(rest, &flight, &bytes, &seconds)
-			command, starter := make([]byte, bytes), n.(Starter)
-			start := func() func() error { return starter.StartWrite(command) }
-			say(run([]caller{pipeline(flight, start)}, seconds))
+			say(runWrites(n, order, flight, make([]byte, bytes), seconds))
 		case "read":
 			_, _ = fmt.Sscan(rest, &flight, &seconds)
 			say(run(blocking(flight, n.Read), seconds))
+		case "async-read":
+			_, _ = fmt.Sscan(rest, &flight, &seconds)
+			say(run([]caller{pipeline(flight, n.StartRead)}, seconds))
+		case "fill":
+			var failed failures
+			failed.note(n.WriteDuringElection(make([]byte, commandBytes)))
+			say(map[string]any{"fails": failed.Load()})
+		case "mixed":
+			var kind string
+			_, _ = fmt.Sscan(rest, &kind, &seconds)
+			say(mixed(n, kind, seconds))
 		case "open", "leaders", "spread", "beside":
 			say(many.obey(order, rest))
 		default:

@@ -5,33 +5,24 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"io"
 	"log/slog"
-	"os"
-	"strconv"
 
 	"github.com/raftcore/raftcore/bindings/go/host"
 
 	"github.com/raftcore/raftcore/benches/host/load"
 )
 
-type counter struct{ count uint64 }
+type counter struct{ load.Counter }
 
 func (c *counter) Apply([]byte, host.At) ([]byte, error) {
-	c.count++
-	return c.Query(nil), nil
+	return binary.LittleEndian.AppendUint64(nil, c.Add(1)), nil
 }
-func (c *counter) Query([]byte) []byte { return binary.LittleEndian.AppendUint64(nil, c.count) }
-func (c *counter) Save(out io.Writer) error {
-	return binary.Write(out, binary.LittleEndian, c.count)
-}
-func (c *counter) Restore(from io.Reader) error {
-	return binary.Read(from, binary.LittleEndian, &c.count)
-}
+func (c *counter) Query([]byte) []byte { return binary.LittleEndian.AppendUint64(nil, c.Load()) }
 
 type node struct {
 	*host.Host
 	group *host.Group
+	state *counter
 }
 
 func (n node) Leads() bool {
@@ -52,24 +43,37 @@ func (n node) StartWrite(command []byte) func() error {
 	}
 }
 
+// WriteDuringElection needs no retry: the host keeps a write until there is a leader.
+func (n node) WriteDuringElection(command []byte) error { return n.Write(command) }
+
+func (n node) StartRead() func() error {
+	pending := n.group.ReadAsync(context.Background(), nil)
+	return func() error {
+		_, err := pending.Wait(context.Background())
+		return err
+	}
+}
+
 func (n node) Read() error {
 	_, err := n.group.Read(context.Background(), nil)
 	return err
 }
 
-func (n node) Close() { _ = n.Host.Close() }
+func (n node) Applied() uint64 { return n.state.Load() }
+func (n node) Close()          { _ = n.Host.Close() }
 
 func main() {
-	id, _ := strconv.ParseUint(os.Args[1], 10, 64)
+	id, folder, port := load.Arguments()
 	options := host.Options{
 		ID: id, Members: map[uint64]string{}, Logger: slog.New(slog.DiscardHandler),
 	}
 	for member := range uint64(3) {
-		options.Members[member+1] = fmt.Sprintf("127.0.0.1:%d", 7401+member)
+		options.Members[member+1] = fmt.Sprintf("127.0.0.1:%d", port+member+1)
 	}
-	h, group, err := host.Start(os.Args[2], options, &counter{})
+	state := &counter{}
+	h, group, err := host.Start(folder, options, state)
 	if err != nil {
 		panic(err)
 	}
-	load.Serve(node{h, group})
+	load.Serve(node{h, group, state})
 }
