@@ -396,7 +396,8 @@ typedef struct raftcore_host_options {
     const char *address;
     /// The default timeout of calls, in milliseconds. Default 10,000.
     uint32_t timeout_ms;
-    /// The minimum time without a leader before an election starts, in milliseconds. Default 1,000.
+    /// The time without a sign of the leader before an election starts, in milliseconds. A leader
+    /// whose process has ended is replaced sooner. Default 1,000.
     uint32_t election_timeout_ms;
     /// A snapshot is taken when the log has grown by this many bytes, or by the size of the last
     /// snapshot if that is larger. Default 64 MiB.

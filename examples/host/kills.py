@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Kills members of the job queue in rounds, and looks for lost jobs.
 
-usage: kills.py [--rounds N] [--seed S] [--tls AUTHORITY CERTIFICATE KEY]
+usage: kills.py [--rounds N] [--seed S] [--failover] [--tls AUTHORITY CERTIFICATE KEY]
                 COMMAND... [-- COMMAND... [-- COMMAND...]]
 
 COMMAND starts the job queue example, in any language; the member's id is appended as an argument.
@@ -10,6 +10,7 @@ members in rotation. In each round some or all members are killed with SIGKILL w
 and pop, and are then restarted. At the end, every acknowledged job must still be in the queue,
 unless a pop returned it or may have taken it without responding. No member may exit by itself. With
 --tls the three file names are passed after the id, and each member must complete a TLS handshake.
+With --failover each member is then killed once more, and the longest wait for a push is printed.
 """
 
 import argparse
@@ -188,10 +189,32 @@ def run_round(members: list[Member], log: Log, choose: random.Random) -> None:
         member.start()
 
 
+def time_failover(members: list[Member], log: Log) -> float:
+    """Kills each member in turn, so that the leader is among them. Returns the longest time from a
+    kill until another member has acknowledged a push, in seconds."""
+    longest = 0.0
+    for victim, survivor in zip(members, members[1:] + members[:1], strict=True):
+        # A member that answers has caught up, so the two others are a majority.
+        for member in members:
+            member.ask("list")
+        job = f"job-after-the-kill-of-{victim.number}"
+        began = time.monotonic()
+        victim.kill()
+        answer = survivor.ask(f"push {job}")
+        longest = max(longest, time.monotonic() - began)
+        if answer and answer[0].isdecimal():
+            log.pushed(job, answer[0])
+        else:
+            log.errors.append(f"a push failed after the kill of member {victim.number}: {answer}")
+        victim.start()
+    return longest
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=100)
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
+    parser.add_argument("--failover", action="store_true")
     parser.add_argument("--tls", nargs=3, type=Path, default=[])
     parser.add_argument("command", nargs=argparse.REMAINDER)
     options = parser.parse_args()
@@ -216,6 +239,9 @@ def main() -> int:
             run_round(members, log, choose)
             if log.errors:
                 break
+        if options.failover and not log.errors:
+            seconds = time_failover(members, log)
+            print(f"from a kill of the leader to the next acknowledged push: {seconds:.2f} s")
         if (listed := list_jobs(members)) is None:
             log.errors.append(f"no answer to `list` for {PATIENCE} seconds")
         else:

@@ -365,4 +365,7 @@ MISTAKES = [
     ("a failed command is reported with the first entry of its batch",
      "batches::a_command_that_fails", "machine/apply.rs", "starts.iter().rfind(",
      "starts.iter().find("),
+    ("survivors still trust a leader whose host refuses connections",
+     "connections::a_leader_whose_port", "group/running/failover.rs",
+     "Ok(self.node.forget_leader()?)", "Ok(())"),
 ]

@@ -45,7 +45,8 @@ type Options struct {
 	Address string
 	// Timeout limits calls whose context has no deadline. Default: 10 s.
 	Timeout time.Duration
-	// ElectionTimeout is the minimum time without a leader before an election begins. Default: 1 s.
+	// ElectionTimeout is the time without a sign of the leader before an election begins. A leader
+	// whose process has ended is replaced sooner. Default: 1 s.
 	ElectionTimeout time.Duration
 	// SnapshotBytes is the log size that triggers a snapshot. If the last snapshot was larger than
 	// SnapshotBytes, that snapshot's size is the threshold. Default: 64 MiB.

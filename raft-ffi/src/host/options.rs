@@ -65,7 +65,8 @@ pub struct raftcore_host_options {
     pub address: *const c_char,
     /// The default timeout of calls, in milliseconds. Default 10,000.
     pub timeout_ms: u32,
-    /// The minimum time without a leader before an election starts, in milliseconds. Default 1,000.
+    /// The time without a sign of the leader before an election starts, in milliseconds. A leader
+    /// whose process has ended is replaced sooner. Default 1,000.
     pub election_timeout_ms: u32,
     /// A snapshot is taken when the log has grown by this many bytes, or by the size of the last
     /// snapshot if that is larger. Default 64 MiB.

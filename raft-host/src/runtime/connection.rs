@@ -15,6 +15,8 @@ pub(super) enum Origin {
         host: u64,
         name: String,
         address: SocketAddr,
+        /// The other addresses of `name`, to be tried if nothing listens at this one.
+        untried: Vec<SocketAddr>,
     },
     Accepted {
         ip: IpAddr,

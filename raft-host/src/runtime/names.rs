@@ -114,6 +114,12 @@ impl Names {
         waiting.into_iter().filter_map(|dial| Some((dial, entry.choose()?))).collect()
     }
 
+    /// The other addresses that `name` has resolved to.
+    pub(super) fn others(&self, name: &str, address: SocketAddr) -> Vec<SocketAddr> {
+        let all = self.names.get(name).and_then(|entry| entry.last_answer.as_ref()?.as_ref().ok());
+        all.into_iter().flatten().copied().filter(|other| *other != address).collect()
+    }
+
     /// Records a working address, which the next dial of this name tries first.
     pub(super) fn on_connected(&mut self, name: &str, address: SocketAddr) {
         if let Some(Name { last_answer: Some(Ok(addresses)), next, .. }) = self.names.get_mut(name)

@@ -44,6 +44,8 @@ pub(super) struct Sockets {
     connections: BTreeMap<u64, Connection>,
     /// Closed connections that have not been reported to the engine yet.
     ended: Vec<(u64, String)>,
+    /// Those of `ended` that are dials to an address at which nothing listens.
+    refused: Vec<u64>,
     /// The TLS sessions of the connections that ended in this iteration of the event loop. The
     /// engine has yet to read the last bytes from these connections. Those bytes may contain a
     /// handshake frame, and checking the peer's certificate then requires the session.
@@ -74,6 +76,7 @@ impl Sockets {
             share: Share::new(),
             connections: BTreeMap::new(),
             ended: Vec::new(),
+            refused: Vec::new(),
             ended_sessions: BTreeMap::new(),
             buffer: vec![0; READ_BYTES],
             names,
@@ -112,6 +115,7 @@ impl Sockets {
             warnings.into_iter().flatten().for_each(|warning| self.warn(&warning));
             self.publish_expiry();
         }
+        self.refused.drain(..).for_each(|connection| engine.on_refused(connection));
         for (connection, reason) in self.ended.drain(..) {
             engine.on_closed(connection, &reason);
         }
@@ -262,16 +266,26 @@ impl Sockets {
 
     fn connect(&mut self, dial: Dial, name: &str, address: Result<SocketAddr, String>) {
         let connected = address.and_then(|address| {
-            let origin = Origin::Dialed { host: dial.host, name: name.to_owned(), address };
-            self.renew_certificate();
-            let tls = check_network(address.ip(), self.link.is_network_allowed)
-                .and_then(|()| self.identity.as_ref().map(|it| it.client(name)).transpose())
-                .inspect_err(|cause| self.warn_of(&origin, cause))?;
-            let socket = TcpStream::connect(address);
-            let socket = socket.map_err(|error| origin.explain(&Broken::Io(error)).reason)?;
-            self.add(dial.connection, Stream::new(socket, tls), origin)
+            self.connect_to(dial, name, address, self.names.others(name, address))
         });
         self.ended.extend(connected.err().map(|reason| (dial.connection, reason)));
+    }
+
+    fn connect_to(
+        &mut self,
+        dial: Dial,
+        name: &str,
+        address: SocketAddr,
+        untried: Vec<SocketAddr>,
+    ) -> Result<(), String> {
+        let origin = Origin::Dialed { host: dial.host, name: name.to_owned(), address, untried };
+        self.renew_certificate();
+        let tls = check_network(address.ip(), self.link.is_network_allowed)
+            .and_then(|()| self.identity.as_ref().map(|it| it.client(name)).transpose())
+            .inspect_err(|cause| self.warn_of(&origin, cause))?;
+        let socket = TcpStream::connect(address);
+        let socket = socket.map_err(|error| origin.explain(&Broken::Io(error)).reason)?;
+        self.add(dial.connection, Stream::new(socket, tls), origin)
     }
 
     pub(super) fn send(&mut self, number: u64, bytes: &mut BytesMut) {
@@ -308,7 +322,21 @@ impl Sockets {
     }
 
     fn on_broken(&mut self, number: u64, cause: &Broken) {
-        let Some(connection) = self.connections.remove(&number) else { return };
+        let Some(mut connection) = self.connections.remove(&number) else { return };
+        if let Origin::Dialed { host, name, untried, .. } = &mut connection.origin
+            && let Broken::Io(error) = cause
+            && error.kind() == io::ErrorKind::ConnectionRefused
+        {
+            // A running host listens at only one of the two addresses of `localhost`. So a name
+            // refuses only if every address does that this machine can dial.
+            let dial = Dial { connection: number, host: *host };
+            while let Some(next) = untried.pop() {
+                if self.connect_to(dial, name, next, untried.clone()).is_ok() {
+                    return;
+                }
+            }
+            self.refused.push(number);
+        }
         let explained = connection.origin.explain(cause);
         if explained.is_warning {
             self.warn_of(&connection.origin, &explained.reason);

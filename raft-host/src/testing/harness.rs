@@ -54,6 +54,12 @@ pub trait Conditions {
     fn may_connect(&self, _from: usize, _to: usize) -> bool {
         true
     }
+
+    /// Whether a dial that does not connect is refused, as by a firewall or by a machine whose
+    /// process has ended. Otherwise it fails without a sign of the cause.
+    fn is_refused(&mut self) -> bool {
+        false
+    }
 }
 
 /// A test driver, which owns a simulated [`World`]. It makes calls on the simulated hosts, injects
@@ -115,7 +121,7 @@ pub trait Harness: Conditions + Sized {
 fn handle<H: Harness>(harness: &mut H, event: Event<H::Event>) {
     let world = harness.world();
     let receiver = match event {
-        Event::Connected(at) | Event::Arrive(at) | Event::Closed(at) => {
+        Event::Connected(at) | Event::Arrive(at) | Event::Closed(at) | Event::Refused(at) => {
             world.is_alive(at).then_some(at.0)
         }
         Event::Job(host, _) | Event::Done(host, _) => Some(host),
@@ -131,6 +137,10 @@ fn handle<H: Harness>(harness: &mut H, event: Event<H::Event>) {
             world.network.disconnect(at);
             tell_end(harness, at, &mut |engine| engine.on_closed(at.2, "closed"));
         }
+        Event::Refused(at) => tell_end(harness, at, &mut |engine| {
+            engine.on_refused(at.2);
+            engine.on_closed(at.2, "refused");
+        }),
         Event::Job(host, job) => {
             let now = world.now;
             if let Some(done) = run_job(harness, host, *job, now) {
@@ -181,7 +191,9 @@ fn accept(harness: &mut impl Harness, from: End, address: Option<u64>) {
     let to = (0..world.hosts.len()).find(listens);
     let to = to.filter(|&to| world.is_alive(from) && world.network.can_dial(from.0, to));
     let Some(to) = to.filter(|&to| harness.may_connect(from.0, to)) else {
-        return harness.world().report_closed(from, REFUSAL);
+        let event = if harness.is_refused() { Event::Refused } else { Event::Closed };
+        let world = harness.world();
+        return world.add_at(world.now + REFUSAL, event(from));
     };
     let connection = engine_for_input(harness, to).on_accepted();
     let latency = harness.latency(to, from.0);

@@ -25,6 +25,8 @@ pub(super) enum Event<E> {
     Connected(End),
     Arrive(End),
     Closed(End),
+    /// The dialing side learns that nothing listens at the address.
+    Refused(End),
     Job(usize, Box<Job>),
     /// The result of a background job on this host, delivered once the job's simulated duration has
     /// passed.

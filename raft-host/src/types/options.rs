@@ -73,7 +73,8 @@ pub struct Options {
     pub address: Option<String>,
     /// The timeout of a call. Default 10 s.
     pub timeout: Duration,
-    /// The minimum time without a leader before an election begins. Default 1 s.
+    /// The time without a sign of the leader before an election begins. A leader whose process has
+    /// ended is replaced sooner. Default 1 s.
     pub election_timeout: Duration,
     /// How much the log may grow before the host makes snapshots. For each group, the host counts
     /// the bytes by which the log is larger than the last snapshot. When the total for all groups

@@ -1,6 +1,6 @@
-//! Connections between two engines, and what a peer can send on them.
+//! Connections between hosts, and what a peer can send on them.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use raftcore_host::FirstStart;
 use raftcore_host::engine::{Ask, CommandKind, Operation, OperationKind, add_member};
@@ -9,7 +9,7 @@ use raftcore_log::SimDisk;
 use crate::engines::{Engines, TICK};
 use crate::pair::{ACCEPTED, DIALED, ELECTION_TIMEOUT, RAFT, Side, deliver, frame, run};
 use crate::probe::{Controls, Probe};
-use crate::support::List;
+use crate::support::{Cluster, List};
 
 /// Returns three pairs of hosts that have dialed each other: with host 1 dialing first, with host 2
 /// dialing first, and with both dialing at the same time.
@@ -45,6 +45,19 @@ fn a_forwarded_command_lost_with_one_connection_is_resent_on_the_other() {
         run(&mut pair, 10);
         assert_eq!(pair[place].outside.answers.get(&2), Some(&Ok(b"0".to_vec())));
     }
+}
+
+/// The timers begin no election during the first nine tenths of an election timeout.
+#[test]
+fn a_leader_whose_port_refuses_connections_is_replaced_before_any_timer_expires() {
+    const LONG_TIMEOUT: Duration = Duration::from_secs(10);
+    let mut cluster =
+        Cluster::founded_with(&[1, 2, 3], |options| options.election_timeout = LONG_TIMEOUT);
+    let leader = cluster.leader();
+    let began = Instant::now();
+    cluster.stop(leader);
+    assert_eq!(cluster.group(leader % 3 + 1).propose("b"), Ok(b"1".to_vec()));
+    assert!(began.elapsed() < LONG_TIMEOUT * 8 / 10);
 }
 
 #[test]

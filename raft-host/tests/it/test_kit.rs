@@ -266,7 +266,7 @@ fn seeds_give_the_same_simulation_runs_as_in_earlier_releases() {
         simulation.run(60, client).unwrap();
         simulation.step().unwrap()
     };
-    let expected = [(1, 7010702073337818600), (2, 17272403770237760910), (3, 3619976384091479075)];
+    let expected = [(1, 7010702073337818600), (3, 7974664601299891956), (4, 12903578706595412838)];
     assert_eq!([(1, 1), (2, 3), (3, 5)].map(last_step), expected);
 }
 

@@ -30,6 +30,11 @@ unsafe extern "C" fn getaddrinfo(
     // caller always passes a valid C string as `name`, never a null pointer.
     let ip = match unsafe { CStr::from_ptr(name) }.to_bytes() {
         b"quick.test" | b"localhost" => c"127.0.0.1",
+        // SAFETY: each call fills in a list, and libc frees the joined list item by item.
+        b"two.test" => unsafe {
+            getaddrinfo(c"machine.test".as_ptr(), service, hints, found);
+            return getaddrinfo(c"quick.test".as_ptr(), service, hints, &raw mut (**found).ai_next);
+        },
         b"machine.test" => c"127.0.1.1",
         b"slow.test" => {
             // Sleep for longer than the host's timeout for connecting to a peer.
@@ -81,6 +86,19 @@ fn a_hanging_dns_lookup_delays_neither_other_lookups_nor_closing_the_host() {
     sleep(Duration::from_secs(1));
     assert_eq!(HANGING_LOOKUPS.load(Ordering::Relaxed), 2);
     assert_eq!(cluster.hosts[&2].0.try_close(), Ok(()));
+}
+
+#[test]
+fn a_host_does_not_count_as_down_if_it_listens_at_the_second_address_of_its_name() {
+    let mut cluster = Cluster::new(&[1, 2]);
+    // Host 2 cannot dial, so the connection is that of host 1.
+    start(&mut cluster, 2, &["mistyped.test", "two.test"]);
+    start(&mut cluster, 1, &["quick.test", "two.test"]);
+    cluster.wait_for_event("host 1: host 2: connected");
+    let is_refusal = |line: &String| line.contains("start that host");
+    assert!(!cluster.told().iter().any(is_refusal));
+    cluster.stop(2);
+    wait_for("both addresses to refuse", || cluster.told().iter().any(is_refusal));
 }
 
 #[test]

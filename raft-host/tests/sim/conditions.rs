@@ -74,6 +74,11 @@ impl Conditions for Simulator {
     fn may_connect(&self, from: usize, to: usize) -> bool {
         self.may_meet(from, to)
     }
+
+    /// Dials to a running host are refused too, if a partition or a firewall is in the way.
+    fn is_refused(&mut self) -> bool {
+        self.world.random.percent(70)
+    }
 }
 
 impl Simulator {

@@ -21,6 +21,7 @@
 //! | `harm`, `latency` | a separate run in which nobody is unwell, and nothing may go wrong |
 //! | `drain` | a separate run with a state that grows and shrinks on limited disks |
 //! | `lasting` | a separate test of a lasting overload between distant hosts |
+//! | `failover` | separate tests of killed leaders, and of leaders whose connections close |
 //! | `exemptions` | every case in which a check is skipped, widened or forgiven, and why |
 //!
 //! | variable | meaning |
@@ -43,6 +44,7 @@ mod crowd;
 mod drain;
 mod episodes;
 mod exemptions;
+mod failover;
 mod failure;
 mod faults;
 mod harm;

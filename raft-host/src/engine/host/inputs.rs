@@ -11,8 +11,8 @@ use crate::engine::context::Context;
 use crate::engine::environment::Environment;
 use crate::engine::failure::Failure;
 use crate::engine::formats::frame::{Frame, GroupFrame};
-use crate::engine::group::answer_from_records;
-use crate::engine::ids::{ConnectionId, GroupId, GroupTag};
+use crate::engine::group::{Running, answer_from_records};
+use crate::engine::ids::{ConnectionId, GroupId, GroupTag, HostId};
 use crate::engine::jobs::{Done, Finished, Written};
 use crate::engine::machine::Output;
 use crate::engine::peers::{Received, Sender};
@@ -30,10 +30,23 @@ impl Engine {
             }
         }
         self.inputs.received = received;
+        for connection in std::mem::take(&mut self.inputs.refused) {
+            if let Some(host) = self.context.peers.on_refused(connection) {
+                self.on_host_down(host);
+            }
+        }
         for (connection, reason) in std::mem::take(&mut self.inputs.closed) {
             self.forget(connection, &reason);
         }
         self.take_results(env);
+    }
+
+    fn on_host_down(&mut self, host: HostId) {
+        for id in self.groups.ids() {
+            if self.groups.running(id).is_some_and(|group| group.is_led_from(host)) {
+                self.with_running(id, Running::on_leader_down);
+            }
+        }
     }
 
     fn take_results(&mut self, env: &mut dyn Environment) {
@@ -108,6 +121,7 @@ impl Engine {
         snapshots.on_closed(connection, reason, clocks.now, peers, out);
         self.incoming.on_closed(connection, clocks.now);
         if let Some(endpoint) = peers.on_closed(connection, reason, clocks.now, out) {
+            peers.dial(clocks.now);
             for id in self.groups.ticked_ids() {
                 self.with_running(id, |group, _| {
                     group.on_connected(endpoint);

@@ -71,6 +71,8 @@ struct Inputs {
     /// Connections that have received bytes.
     received: Vec<ConnectionId>,
     closed: Vec<(ConnectionId, String)>,
+    /// Those of `closed` that are dials to an address at which nothing listens.
+    refused: Vec<ConnectionId>,
     done: Vec<Done>,
     /// Whether a job's result has been handled since the last event loop iteration ended. The
     /// result may have created more work, so another iteration is needed.
@@ -259,6 +261,11 @@ impl Engine {
     /// Reports that a connection was closed, or could not be established.
     pub fn on_closed(&mut self, connection: u64, reason: &str) {
         self.inputs.closed.push((ConnectionId(connection), reason.to_owned()));
+    }
+
+    /// Reports that nothing listens at the address of a dial. Call `on_closed` as well.
+    pub(crate) fn on_refused(&mut self, connection: u64) {
+        self.inputs.refused.push(ConnectionId(connection));
     }
 
     /// Reports the result of a job that the engine gave its `Environment` to run.

@@ -142,6 +142,7 @@ impl Engine {
         self.context.peers.close_all(env);
         self.inputs.received.clear();
         self.inputs.closed.clear();
+        self.inputs.refused.clear();
         self.deadlines.tick = self.context.now() + self.context.tick();
         self.deadlines.next_chunk = None;
         self.take_requests(env);

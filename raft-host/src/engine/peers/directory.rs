@@ -36,6 +36,8 @@ struct Address {
     is_dialing: bool,
     /// Whether any dial has finished, successfully or not, since this host started.
     was_tried: bool,
+    /// Whether a dial has found nothing listening here since the host was last connected.
+    is_down: bool,
 }
 
 /// The state of the connection to a peer. A member is tied to one data folder, and a peer may come
@@ -399,6 +401,15 @@ impl Directory {
         }
     }
 
+    /// Records that nothing listens at an address. Returns whether that shows, for the first time,
+    /// that the host is down: it has no connection, and nothing listens at any of its addresses.
+    pub(super) fn on_refused(&mut self, host: HostId, address: &str) -> bool {
+        let Some(peer) = self.peers.get_mut(&host) else { return false };
+        let known = peer.addresses.iter_mut().find(|known| known.text == address);
+        let is_news = known.is_some_and(|known| !std::mem::replace(&mut known.is_down, true));
+        is_news && peer.latest().is_none() && peer.addresses.iter().all(|known| known.is_down)
+    }
+
     /// Records that a connection is open. Returns the event to report, if any.
     pub(super) fn on_opened(&mut self, host: HostId, link: Link) -> Option<Event> {
         let peer = self.peers.entry(host).or_default();
@@ -418,7 +429,9 @@ impl Directory {
         if peer.is_reported_connected {
             for address in &mut peer.addresses {
                 address.attempts = 0;
-                address.next_dial = now + FIRST_PAUSE;
+                address.is_down = false;
+                // The next dial is due at once, unless the last one was a moment ago.
+                address.next_dial = address.next_dial.min(now + FIRST_PAUSE);
             }
         }
         peer.is_reported_connected = false;

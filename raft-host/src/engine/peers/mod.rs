@@ -245,6 +245,13 @@ impl Peers {
         connection.last_heard = clocks.now;
     }
 
+    /// Called when nothing listens at the address of a dial. Returns the dialed host if it is now
+    /// known to be down.
+    pub(crate) fn on_refused(&mut self, id: ConnectionId) -> Option<HostId> {
+        let (host, address) = self.connections.get(&id)?.dialed.as_ref()?;
+        self.directory.on_refused(*host, address).then_some(*host)
+    }
+
     /// Removes a closed connection. Returns the peer's endpoint if this was the connection on which
     /// frames were sent to that peer.
     pub(crate) fn on_closed(

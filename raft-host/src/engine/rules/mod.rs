@@ -4,6 +4,7 @@
 //! A rule cannot reach a member's Raft node or storage, and can only read the host's `Context`.
 
 pub(crate) mod digests;
+pub(crate) mod failover;
 pub(crate) mod inquiries;
 pub(crate) mod invitations;
 pub(crate) mod replies;

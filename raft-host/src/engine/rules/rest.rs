@@ -23,7 +23,7 @@ use raftcore::{BasicStatus, Body, Index, Membership, NodeId, RoleKind, SoftState
 use super::view::{GroupView, MemberView};
 use crate::engine::context::{Context, TICKS_PER_ELECTION};
 use crate::engine::formats::Version;
-use crate::engine::ids::{GroupId, MemberId, Route, mix};
+use crate::engine::ids::{MemberId, Route};
 use crate::engine::state::members::Member;
 use crate::types::status::Health;
 
@@ -276,18 +276,11 @@ impl Rest {
 }
 
 /// The election timeout of a resting follower that has lost its leader. It follows from the
-/// follower's rank among the voters, so that the voters campaign at different times. Random
+/// follower's place among the voters, so that the voters campaign at different times. Random
 /// timeouts would be worse: many groups lose their leader at once, and a tenth of them would have a
 /// split vote.
-pub(crate) fn election_ticks<'a>(
-    group: GroupId,
-    own: MemberId,
-    voters: impl Iterator<Item = &'a Member>,
-    node: SoftState,
-) -> u32 {
-    let rank = |member: MemberId| mix(group.0 ^ mix(member.0));
-    let place = voters.filter(|it| !is_led_by(node, it.id) && rank(it.id) < rank(own)).count();
-    TICKS_PER_ELECTION + 2 + place as u32 * TICKS_BETWEEN_CANDIDATES
+pub(crate) const fn election_ticks(place: u32) -> u32 {
+    TICKS_PER_ELECTION + 2 + place * TICKS_BETWEEN_CANDIDATES
 }
 
 fn is_led_by(node: SoftState, member: MemberId) -> bool {

@@ -47,7 +47,8 @@ pub(crate) struct Reads {
     /// restarted are ignored.
     origin: Origin,
     next_request: u64,
-    last_asked: Duration,
+    /// When the last request was sent to the current leader.
+    last_asked: Option<Duration>,
     queue: Vec<Query>,
     rounds: VecDeque<Round>,
     /// Reads that need no read index, including watches (waits for a newer applied index). The key
@@ -124,7 +125,8 @@ impl Reads {
     /// not cancel the earlier request, whose response may still arrive.
     pub(crate) fn next_request(&self, now: Duration, retry: Duration) -> Option<Context> {
         let is_unanswered = self.rounds.back().is_some_and(|round| round.index.is_none());
-        let is_due = !self.queue.is_empty() || is_unanswered && now >= self.last_asked + retry;
+        let is_due = !self.queue.is_empty()
+            || is_unanswered && self.last_asked.is_none_or(|asked| now >= asked + retry);
         is_due.then(|| {
             (u128::from(self.origin.0) << 64 | u128::from(self.next_request)).to_le_bytes().into()
         })
@@ -140,7 +142,12 @@ impl Reads {
             self.rounds.push_back(Round { request: self.next_request, index: None, queries });
         }
         self.next_request += 1;
-        self.last_asked = now;
+        self.last_asked = Some(now);
+    }
+
+    /// Makes an unanswered request due again at once, because a former leader will not answer it.
+    pub(crate) const fn on_leader_changed(&mut self) {
+        self.last_asked = None;
     }
 
     /// Handles the response to a read index request. The index is valid for every query that

@@ -16,6 +16,7 @@
 //! | `lead` | how the leader invites hosts, changes the membership and timestamps commands |
 //! | `log` | the log as the Raft node reads it |
 //! | `hand_over` | when a leader transfers leadership, and to whom |
+//! | `failover` | replacing a leader whose process has ended |
 //! | `rejoin` | taking a new Raft node id after being removed and added again while unreachable |
 //! | `snapshots` | saving, restoring and sending the state |
 //! | `damage` | checking the stored snapshot, and replacing an unreadable one |
@@ -33,6 +34,7 @@ mod backlog;
 mod calls;
 mod damage;
 mod deadline_timer;
+mod failover;
 mod hand_over;
 mod health;
 mod invariants;
@@ -65,6 +67,7 @@ use crate::engine::ids::{Endpoint, GroupTag, HostId, MemberId, Route};
 use crate::engine::machine::Machine;
 use crate::engine::peers::directory::Listing;
 use crate::engine::rules::digests::Digests;
+use crate::engine::rules::failover::Failover;
 use crate::engine::rules::replies::{Confirmation, Replies};
 use crate::engine::rules::rest::Rest;
 use crate::engine::rules::skips::Skips;
@@ -113,6 +116,7 @@ pub(crate) struct Running {
     timers: Timers,
     deadline_timer: DeadlineTimer,
     rest: Rest,
+    failover: Option<Box<Failover>>,
     health: OwnHealth,
     backlog: Backlog,
     confirmations: Replies<Confirmation>,

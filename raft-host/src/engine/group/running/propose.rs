@@ -29,6 +29,7 @@ fn refuse(part: &Forwarded, tag: GroupTag, reason: Option<&str>, context: &mut C
 impl Running {
     /// Appends or forwards the queued commands, and requests a read index.
     pub(crate) fn propose(&mut self, context: &mut Context) -> Result<(), Failure> {
+        self.continue_failover(context)?;
         let term = self.term();
         self.calls.proposals.forget_forwarded(self.is_leader().then_some(term));
         self.calls.proposals.term = term;
@@ -98,8 +99,10 @@ impl Running {
         let term = self.term();
         let time = self.next_time(context);
         let refusal = self.refusal(context);
-        // While nothing can be committed, more commands would only pile up in the log.
-        let is_blocked = refusal.is_some() || self.health.from_leader.is_commit_stuck;
+        // While nothing can be committed, more commands would only pile up in the log. The report
+        // of that is up to a tick old, and a lost connection returns sooner.
+        let is_stuck = self.health.from_leader.is_commit_stuck && !self.can_commit(context);
+        let is_blocked = refusal.is_some() || is_stuck;
         let may_append = !is_blocked && !context.disk.is_space_short;
         let proposals = &mut self.calls.proposals;
         while let Some(batch) = proposals.next_batch(time) {

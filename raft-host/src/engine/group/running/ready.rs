@@ -146,6 +146,7 @@ impl Running {
         }
         if ready.soft_state.is_some() {
             self.node.storage().may_wait.set(!self.is_leader());
+            self.calls.reads.on_leader_changed();
             self.report_leader(context);
         }
         let Some(mut append) = ready.append.take() else { return Ok(()) };

@@ -180,6 +180,9 @@ impl Running {
             Body::TransferLeader | Body::ReadIndex { .. } => {}
             _ if !self.may_speak_for(sender.endpoint, from, context) => return Ok(()),
             _ if !self.agrees_on_skips(from, sender.endpoint.into(), context) => return Ok(()),
+            Body::PreVote(request) if !self.admit_pre_vote(from, request.last, context) => {
+                return Ok(());
+            }
             Body::AppendResponse(_) | Body::HeartbeatResponse { .. } => {
                 self.on_response(from, &message.body, context.now());
             }

@@ -136,6 +136,7 @@ impl Running {
             timers: Timers { muted_until, ..Timers::default() },
             deadline_timer: Default::default(),
             rest: Default::default(),
+            failover: None,
             health: Default::default(),
             backlog: Default::default(),
             confirmations: Replies::NONE,

@@ -32,7 +32,9 @@ impl Running {
         // the state machine, `persist_at` is checked when that job finishes.
         let next_probe = self.rest.next_probe.filter(|_| !is_ticked);
         let persist = self.work.persist_at.filter(|_| self.machine.is_some());
-        [self.deadline_timer.alarm, persist, first_deadline, next_probe].into_iter().flatten().min()
+        let next_turn = self.failover.as_ref().and_then(|failover| failover.next_turn);
+        let alarms = [self.deadline_timer.alarm, persist, first_deadline, next_probe, next_turn];
+        alarms.into_iter().flatten().min()
     }
 
     pub(crate) fn tick(&mut self, context: &mut Context) -> Result<(), Failure> {
@@ -121,8 +123,7 @@ impl Running {
                 if link.is_some_and(|link| link.is_silent) {
                     (1..TICKS_PER_ELECTION).for_each(|_| self.node.tick_quiesced());
                 }
-                let node = self.node.soft_state();
-                let ticks = election_ticks(self.tag.group, self.own, self.voters(), node);
+                let ticks = election_ticks(self.place_as_candidate());
                 self.node.set_randomized_election_timeout(ticks);
             }
             Some(Silence::AskForHeartbeats { leader, is_long }) => {
