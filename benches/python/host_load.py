@@ -58,11 +58,14 @@ class Clock:
         return True
 
     def report(self):
+        # In a very short measurement, a single call can outlast all of it.
+        if not self.is_counting:
+            say({"begin": True})
         say({"end": True})
-        took = sorted(self.took)
+        took = sorted(self.took) or [0]
         p50, p99 = (round(took[len(took) * rank // 100] * 1e6) for rank in (50, 99))
         seconds = self.end - self.begin
-        say({"n": len(took), "secs": seconds, "fails": 0, "p50": p50, "p99": p99})
+        say({"n": len(self.took), "secs": seconds, "fails": 0, "p50": p50, "p99": p99})
 
 
 async def many(group, flight, command, seconds):
