@@ -28,8 +28,17 @@ finish asynchronous writes, and for which no process is charged."""
 HOST = (
     """One group of three processes on the loopback, with a counter as state machine. A write is
 acknowledged when a quorum has synced it, and a read is linearizable. The leader's process makes the
-calls. "In flight" means calls that are started from the callbacks of others; in Go and Python,
-goroutines or tasks that wait. All contenders in Go have GOMAXPROCS {gomaxprocs}.
+calls. All contenders in Go have GOMAXPROCS {gomaxprocs}.
+
+There are two ways to have 256 calls "in flight". The floor, raftcore in Rust and libraft start each
+call from the callback of another, which costs least. In C, Go and Python, 256 callers block: they
+are threads, goroutines and asyncio tasks. In a row "asynchronous", one goroutine waits for its
+oldest call, and then starts another.
+
+raftcore packs the commands that wait into one entry, and has its default options. The peers make an
+entry of each command, and have the best settings and calls that we found. A row "with a batcher"
+adds code that the peer's user would have to write (`benches/host/go/load/batcher.go`): it packs the
+commands of 256 blocked callers into one entry.
 
 All contenders are up at the same time, and take turns: {rounds} rounds of {seconds:g} s. For one
 writer a round is split into ten turns, because a machine's speed drifts by more than some
@@ -40,13 +49,59 @@ contenders differ. Each turn follows a warm-up of half its length.
 )
 HOST_CONTENDERS = {
     "floor": "no Raft, only what every replicated log must do (`benches/host/floor.c`)",
-    "raftcore": "the host in Rust, with its default options",
-    "raftcore-go": "the host in Go",
-    "raftcore-go, asynchronous": "one goroutine waits for its oldest `Pending`, then writes",
-    "raftcore-python": "the host in Python",
-    "libraft": "libraft 0.15 with libuv; it has no reads",
-    "dragonboat": "dragonboat v4 with its log Tan",
-    "hashicorp": "hashicorp/raft 1.7.2 with raft-wal; its reads only check who leads",
+    "raftcore": "the host in Rust, with callbacks",
+    "raftcore-c": "the host in C, with threads that block",
+    "raftcore-go": "the host in Go, with goroutines that block",
+    "raftcore-go, asynchronous": "`ProposeAsync` and `ReadAsync`",
+    "raftcore-python": "the host in Python, with tasks that wait; a single writer blocks",
+    "libraft": "libraft 0.15 with libuv, without snapshots; it has no reads. The writes that are "
+    "due go into one `raft_apply`, and each counts when its own entry is applied",
+    "libraft-0.22": "libraft 0.22.1, likewise, with 1,024 entries in flight; its `raft_apply` "
+    "takes only one buffer",
+    "dragonboat": "dragonboat v4 (commit 1687904) with its log Tan, one worker of each kind and a "
+    "concurrent state machine, without snapshots. A caller waits on the channel of `Propose` or "
+    "`ReadIndex`, which needs no context",
+    "dragonboat, asynchronous": "the same calls",
+    "dragonboat, with a batcher": "one `Propose` for the commands that wait, two in flight",
+    "hashicorp": "hashicorp/raft 1.7.3 with raft-wal 0.4.0, `BatchApplyCh`, `MaxAppendEntries` "
+    "1024, `LogCache`, `BatchingFSM` and `MaxRPCsInFlight` 1; its reads only check who leads",
+    "hashicorp, asynchronous": "the futures of `Apply` and `VerifyLeader`",
+    "hashicorp, with a batcher": "one `Apply` for the commands that wait",
+}
+HOST_SECTIONS = {
+    "failover under writes": (
+        "Failover under writes",
+        """The time from `kill -9` of the leader's process to the next acknowledged write on a
+        survivor, in {kills} kills. Each kill has a new cluster, and comes at a random moment while
+        the leader has 256 writes in flight. Then both survivors write. raftcore needs one call,
+        which waits for the new leader. The peers refuse or lose a write while there is no leader,
+        so their survivors try every millisecond. The machine stays up and closes the process's
+        connections; the loss of a whole machine is not measured.
+
+        Each library has its default timers. raftcore, its last release and libraft 0.15 have an
+        election timeout of 1 s, and a heartbeat every 0.1 s. hashicorp/raft has a
+        `HeartbeatTimeout` and an `ElectionTimeout` of 1 s, and a heartbeat every 0.1 to 0.2 s.
+        dragonboat has no defaults. It gets the election timeout of the example in its
+        documentation, 1 s (`RTTMillisecond` 100, `ElectionRTT` 10), and a heartbeat every 0.1 s.
+        All of them add a random time to the election timeout.""",
+    ),
+    "failover at rest": (
+        "Failover at rest",
+        """The same, after at least {idle_seconds} s without a call. By then raftcore's group
+        [rests](../docs/src/host-groups.md#rest), and sends no heartbeats. The peers still send
+        theirs: dragonboat's `Quiesce` is off by default.""",
+    ),
+    "reads on a slow disk": (
+        "Reads during writes on a disk whose syncs take 10 ms",
+        """The leader's process has one writer, and starts a read every 2 ms without waiting for
+        earlier ones: {rounds} rounds of {seconds:g} s. The first two columns are the reads. A local
+        read asks no other member; dragonboat's is `StaleRead`. hashicorp/raft has no call for one,
+        and libraft has no reads. raftcore's thread that answers reads also waits for the sync.
+
+        The disk is simulated alike for all: a seccomp filter holds each `fsync`, `fdatasync` and
+        write with `RWF_DSYNC` for {sync_ms} ms, and then the real call runs
+        (`benches/host/slow_syncs.c`). The run fails if any write takes less than {sync_ms} ms.""",
+    ),
 }
 
 GROUPS = (
@@ -114,7 +169,7 @@ LOG_CONTENDERS = {
     "floor": "one direct `RWF_DSYNC` write from a huge page into a preallocated file",
     "raftcore-log": "[the durable log](../docs/src/log-format.md)",
     "dragonboat": "Tan, the log of dragonboat v4",
-    "etcd": "the write-ahead log of etcd 3.7.4",
+    "etcd": "the write-ahead log of etcd 3.7.5",
     "raft-wal": "hashicorp/raft-wal 0.4.0",
     "sqlite": "SQLite in WAL mode with `synchronous=FULL`",
 }
@@ -132,22 +187,32 @@ LOG_SECTIONS = {
 }
 
 README_CORE = """**The core**: CPU ns for an entry of 128 bytes on three members, without disk and
-network (PySyncObj uses sockets). A cell has our figure, then that of the peer's best variant."""
-README_HOST = """**The host**: three processes on one machine, with synced writes of 16 bytes. The
-better figure is bold. A dash, and the host in C, are not measured
+network (PySyncObj uses sockets); lower is better. A cell has our figure, then that of the peer's
+best variant. The better one is bold, and a dash is not measured."""
+README_HOST = """**The host**: three processes on one machine, with synced writes of 16 bytes;
+↓ means that lower is better, ↑ higher. Rust and libraft write from callbacks, and our callers in
+C, Go and Python block. A peer has its best settings and calls, blocking or not. Failover is from
+`kill -9` of the leader to the next acknowledged write, with default timers."""
+README_BATCHERS = """raftcore packs waiting commands into one entry. Behind a batcher that their
+user writes for that, the peers in Go reach these writes/s: {figures}
 ([all figures](docs/src/performance.md))."""
 # The rows of README's tables. Each is (title, raftcore in one language, the variants of its peer).
 CORE_PAIRS = [
     ("Rust / raft-rs 0.7", "raftcore", ["raft-rs", "raft-rs-best"]),
+    ("Rust / openraft 0.10", "raftcore", ["openraft"]),
     ("C / libraft 0.15", "raftcore-c", ["c-raft", "c-raft-late"]),
+    ("C / libraft 0.22", "raftcore-c", ["c-raft-0.22", "c-raft-0.22-late"]),
     ("Go / etcd's raft 3.6", "raftcore-go", ["etcd-raft-3.6"]),
     ("Go / etcd's raft 3.7", "raftcore-go", ["etcd-raft"]),
+    ("Go, messages as bytes / etcd's raft 3.6", "raftcore-go-bytes", ["etcd-raft-3.6"]),
+    ("Go, messages as bytes / etcd's raft 3.7", "raftcore-go-bytes", ["etcd-raft"]),
     ("Python / PySyncObj 0.3", "raftcore-python", ["pysyncobj"]),
 ]
 HOST_PAIRS = [
-    ("Rust / libraft (C)", "raftcore", ["libraft"]),
-    ("Go / dragonboat v4", "raftcore-go", ["dragonboat"]),
-    ("Go / hashicorp/raft 1.7", "raftcore-go", ["hashicorp"]),
+    ("Rust / libraft 0.15 or 0.22", "raftcore", ["libraft", "libraft-0.22"]),
+    ("C / libraft 0.15 or 0.22", "raftcore-c", ["libraft", "libraft-0.22"]),
+    ("Go / dragonboat v4", "raftcore-go", ["dragonboat", "dragonboat, asynchronous"]),
+    ("Go / hashicorp/raft 1.7", "raftcore-go", ["hashicorp", "hashicorp, asynchronous"]),
     ("Python / PySyncObj", "raftcore-python", []),
 ]
 # The columns of the core's table. Each is (title, workload, variant).
@@ -157,12 +222,16 @@ CORE_COLUMNS = [
     ("1, messages encoded", "W2", "batch=1"),
     ("16, encoded", "W2", "batch=16"),
 ]
+SMALL_WRITES = "256 writes in flight, 16 bytes"
 # The columns of the host's table. Each is (title, result table, metric, how to choose the best).
 HOST_COLUMNS = [
-    ("one writer: median ms", "one writer, 16 bytes", "p50", min),
-    ("256 callers: writes/s", "256 writes in flight, 16 bytes", "rate", max),
-    ("256 callers: reads/s", "256 reads in flight", "rate", max),
+    ("one writer: median ms ↓", "one writer, 16 bytes", "p50", min),
+    ("256 callers: writes/s ↑", SMALL_WRITES, "rate", max),
+    ("256 callers: reads/s ↑", "256 reads in flight", "rate", max),
+    ("failover: median s ↓", "failover under writes", "failover", min),
 ]
+# The peers that have a row with a batcher, and their names in README.
+BATCHERS = {"dragonboat": "dragonboat", "hashicorp": "hashicorp/raft"}
 MISSING = "\N{EN DASH}"
 
 
@@ -173,7 +242,8 @@ def prose(text: str, /, **settings: object) -> str:
 
 
 def listed(abouts: dict[str, str]) -> str:
-    return "\n".join(f"- {name}: {about}" for name, about in abouts.items())
+    wrapper = textwrap.TextWrapper(100, subsequent_indent="  ", break_on_hyphens=False)
+    return "\n".join(wrapper.fill(f"- {name}: {about}") for name, about in abouts.items())
 
 
 def origin(run: Run) -> str:
@@ -251,7 +321,7 @@ def every(run: Run) -> Iterator[tuple[str, str]]:
         (
             "RESULTS-host.md",
             "The host beside others",
-            of_contenders(HOST, HOST_CONTENDERS, results["host"], {}),
+            of_contenders(HOST, HOST_CONTENDERS, results["host"], HOST_SECTIONS),
         ),
         (
             "RESULTS-groups.md",
@@ -308,6 +378,16 @@ def short_host(tables: dict) -> str:
     return pair_table(HOST_PAIRS, columns)
 
 
+def batchers(tables: dict) -> str:
+    """The sentence on the peers' rates behind a batcher."""
+    rates = [
+        f"{title} {number(medians(rounds)['rate'])}"
+        for name, title in BATCHERS.items()
+        if (rounds := tables[SMALL_WRITES].get(f"{name}, with a batcher"))
+    ]
+    return prose(README_BATCHERS, figures=" and ".join(rates))
+
+
 def readme(run: Run) -> str:
     """The text between the benchmark markers in README.md."""
     parts = [
@@ -315,6 +395,7 @@ def readme(run: Run) -> str:
         short_core(run["parts"]["core"]["results"]["rows"]),
         prose(README_HOST),
         short_host(run["parts"]["host"]["results"]["tables"]),
+        batchers(run["parts"]["host"]["results"]["tables"]),
         prose("{origin}", origin=origin(run)),
     ]
     return "\n\n".join(parts) + "\n"

@@ -17,19 +17,19 @@ READS = "256 reads in flight"
 OF_HOST = [
     (LARGE, "p99", "raftcore", "floor"),
     (LARGE, "rate", "raftcore", "floor"),
-    # The next item gives raftcore's time per read relative to an earlier raftcore release. Rates
-    # are the inverse of times, so the earlier release's rate is the numerator.
-    (READS, "rate", RELEASE, "raftcore"),
+    (SMALL, "rate", "raftcore-c", "raftcore"),
     (SMALL, "rate", "raftcore-go", "raftcore"),
     (SMALL, "rate", "raftcore-go, asynchronous", "raftcore"),
     (READS, "rate", "raftcore-go", "raftcore"),
 ]
 # The workloads in which each Go contender is compared with etcd's raft 3.6. A list has the goal for
-# the ratio in each variant of the workload.
-OF_GO: dict[str, dict[str, list[float]]] = {
+# the ratio in each variant of the workload, or None.
+OF_GO: dict[str, dict[str, list[float | None]]] = {
     "raftcore-go": {"W1": [], "W2": []},
-    "raftcore-go-bytes": {"W2": [0.65, 0.75, 0.75], "W5": [1, 1, 1]},
+    "raftcore-go-bytes": {"W2": [None, 0.75, 0.75], "W5": [1, 1, 1]},
 }
+# The figures in which this tree is compared with the last release, in each table that has them.
+OF_RELEASE = ["rate", "cpu", "p50", "failover"]
 
 
 def of_go(rows: list[dict]) -> Iterator[list[str]]:
@@ -48,10 +48,16 @@ def of_go(rows: list[dict]) -> Iterator[list[str]]:
 def of_host(tables: dict) -> Iterator[list[str]]:
     for title, figure, above, below in OF_HOST:
         values = ratios(figure, tables[title][above], tables[title][below])
-        name = (
-            f"time of {below} / {above}" if above == RELEASE else f"{figure} of {above} / {below}"
-        )
-        yield [f"{title}: {name}", with_range(values)]
+        yield [f"{title}: {figure} of {above} / {below}", with_range(values)]
+
+
+def of_release(tables: dict) -> Iterator[list[str]]:
+    for title, lines in tables.items():
+        released = lines.get(RELEASE) or lines.get(f"release {RELEASE}")
+        for figure in OF_RELEASE:
+            if released and figure in released[0]:
+                values = ratios(figure, lines["raftcore"], released)
+                yield [f"{title}: {figure} of raftcore / {RELEASE}", with_range(values)]
 
 
 def of_groups(results: dict) -> Iterator[list[str]]:
@@ -74,6 +80,7 @@ def text(run: Run) -> str:
     rows = [
         *of_go(results["core"]["rows"]),
         *of_host(results["host"]["tables"]),
+        *of_release(results["host"]["tables"]),
         *of_groups(results["groups"]),
     ]
     return (

@@ -15,7 +15,7 @@ import pages
 import publish
 import record
 import summary
-from host.builds import RELEASE
+from host.builds import NEW_LIBRAFT, RELEASE
 from workloads import WORKLOADS
 
 ORIGIN = {
@@ -40,6 +40,9 @@ SETTINGS = dict.fromkeys(
         "compared",
         "entries",
         "openings",
+        "kills",
+        "idle_seconds",
+        "sync_ms",
     ],
     5,
 ) | {"groups": 10_000}
@@ -81,13 +84,26 @@ def whole_run() -> record.Run:
         RELEASE: 5000,
         "raftcore-go": 1000,
         "raftcore-go, asynchronous": 2000,
-        "hashicorp": 3000,
+        "raftcore-c": 500,
+        "libraft": 600,
+        "libraft-0.22": 60,
+        "hashicorp": 2500,
+        "hashicorp, asynchronous": 3000,
+        "hashicorp, with a batcher": 9000,
     }
     host = {name: [{"rate": rate, "p50": 1, "p99": 2}] for name, rate in rates.items()}
+    seconds = {"raftcore": 0.1, "raftcore-c": 0.2, f"release {RELEASE}": 1.25, "libraft": 2.9}
+    kills = {name: [{"failover": time}] for name, time in seconds.items()}
+    calls = ["one writer, 16 bytes", summary.SMALL, summary.LARGE, summary.READS]
+    host_tables = dict.fromkeys(calls, host) | {
+        "failover under writes": kills,
+        "failover at rest": kills,
+        "reads on a slow disk": {"raftcore, local": [{"p50": 7, "write_p50": 11}]},
+    }
     group = [{"rate": 777, "rate of lone": 0.2, "rest cpu": 0.5, "rested": 7, "awake": 0}]
     groups = {"raftcore, 1,000 groups": group, "raftcore, 100,000 groups": group}
     tables = {
-        "host": {title: host for _, title, _, _ in pages.HOST_COLUMNS} | {summary.LARGE: host},
+        "host": host_tables,
         "groups": dict.fromkeys(pages.GROUPS_SECTIONS, groups),
         "log": dict.fromkeys(["Batches of 1", *pages.LOG_SECTIONS], {"floor": [{"p50_us": 9}]}),
     }
@@ -169,7 +185,7 @@ class Resuming(unittest.TestCase):
 
 
 class Pages(unittest.TestCase):
-    def test_each_page_names_the_commit_and_machine_but_not_the_baseline_release(self) -> None:
+    def test_each_page_names_the_commit_and_machine(self) -> None:
         texts = publish.texts(whole_run())
         self.assertEqual(len(texts), 1 + len(record.PARTS))
         for name, text in texts.items():
@@ -178,11 +194,15 @@ class Pages(unittest.TestCase):
                 " ".join(text.split()),
                 name,
             )
-            self.assertNotIn(RELEASE, text, name)
+
+    def test_the_last_release_is_published_only_in_the_failover_tables(self) -> None:
+        text = "".join(publish.texts(whole_run()).values())
+        rows = [line for line in text.splitlines() if line.startswith("|") and RELEASE in line]
+        self.assertEqual(rows, [f"| release {RELEASE} | 1.25 |"] * 2)
 
     def test_the_readme_names_the_other_libraries_and_matches_the_result_pages(self) -> None:
         texts = publish.texts(whole_run())
-        self.assertIn("| Rust / libraft (C) | 1 / \N{EN DASH} | 4,000 / ", texts["README.md"])
+        self.assertRegex(texts["README.md"], r"Rust / libraft.* \| \*\*4,000\*\* / 600 \|")
         self.assertIn("| raftcore | 4,000 |", texts["benches/RESULTS-host.md"])
 
     def test_the_readme_shows_the_best_variant_of_a_peer(self) -> None:
@@ -194,6 +214,33 @@ class Pages(unittest.TestCase):
         self.assertIn("| Go / etcd's raft 3.7 | 300 / **200** |", readme)
         self.assertRegex(readme, r"Go / hashicorp.* \| 1,000 / \*\*3,000\*\* \|")
 
+    def test_a_batcher_is_in_the_readmes_text_and_the_result_page_but_not_in_a_cell(self) -> None:
+        texts = publish.texts(whole_run())
+        self.assertIn("writes/s: hashicorp/raft 9,000 ", " ".join(texts["README.md"].split()))
+        self.assertEqual(texts["README.md"].count("9,000"), 1)
+        self.assertIn("| hashicorp, with a batcher | 9,000 |", texts["benches/RESULTS-host.md"])
+
+    def test_the_readme_has_the_failover_of_the_language_in_each_row(self) -> None:
+        readme = pages.readme(whole_run())
+        self.assertRegex(readme, r"Rust / libraft.* \| \*\*0.1\*\* / 2.9 \|\n")
+        self.assertRegex(readme, r"C / libraft.* 500 / \*\*600\*\* \| \*\*0.2\*\* / 2.9 \|\n")
+
+    def test_the_readme_compares_gos_messages_as_bytes_with_both_versions_of_etcd(self) -> None:
+        readme = pages.readme(whole_run())
+        self.assertRegex(readme, r"as bytes / etcd's raft 3.6 .* \*\*100\*\* / 400 \|\n")
+        self.assertRegex(readme, r"as bytes / etcd's raft 3.7 .* \*\*100\*\* / 200 \|\n")
+
+    def test_the_pages_name_the_versions_of_the_peers_that_are_built(self) -> None:
+        for abouts, name, folder, module in (
+            (pages.HOST_CONTENDERS, "hashicorp", "host", "hashicorp/raft"),
+            (pages.HOST_CONTENDERS, "hashicorp", "host", "hashicorp/raft-wal"),
+            (pages.LOG_CONTENDERS, "raft-wal", "log", "hashicorp/raft-wal"),
+            (pages.LOG_CONTENDERS, "etcd", "log", "etcd/server/v3"),
+        ):
+            required = (record.ROOT / "benches" / folder / "go" / "go.mod").read_text()
+            self.assertIn(required.partition(f"/{module} v")[2].split()[0], abouts[name])
+        self.assertIn(NEW_LIBRAFT, pages.HOST_CONTENDERS["libraft-0.22"])
+
     def test_result_pages_name_rerun_benchmarks_and_omitted_libraries(self) -> None:
         text = pages.circumstances(whole_run() | {"failures": ["log"], "without": "dragonboat"})
         self.assertIn("after a failure: log. The run left out dragonboat.", text)
@@ -202,9 +249,12 @@ class Pages(unittest.TestCase):
         text = summary.text(whole_run())
         for line in (
             "W2 batch=1: CPU of raftcore-go / etcd-raft-3.6 | 0.75 |",
-            "W2 batch=1: CPU of raftcore-go-bytes / etcd-raft-3.6 | 0.25; goal 0.65 |",
+            "W2 batch=1: CPU of raftcore-go-bytes / etcd-raft-3.6 | 0.25 |",
+            "W2 batch=16: CPU of raftcore-go-bytes / etcd-raft-3.6 | 0.25; goal 0.75 |",
             "rate of raftcore / floor | 0.5 |",
-            f"time of raftcore / {RELEASE} | 1.25 |",
+            f"one writer, 16 bytes: rate of raftcore / {RELEASE} | 0.8 |",
+            f"1 KiB: rate of raftcore / {RELEASE} | 0.8 |",
+            f"failover at rest: failover of raftcore / {RELEASE} | 0.08 |",
             "rate of raftcore-go / raftcore | 0.25 |",
         ):
             self.assertIn(line, text)
