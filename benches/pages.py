@@ -187,8 +187,9 @@ LOG_SECTIONS = {
 }
 
 README_CORE = """**The core**: CPU ns for an entry of 128 bytes on three members, without disk and
-network (PySyncObj uses sockets); lower is better. A cell has our figure, then that of the peer's
-best variant. The better one is bold, and a dash is not measured."""
+network; lower is better. A cell has our figure, then that of the peer's best variant. The better
+one is bold, and a dash is not measured. openraft's figures include its tasks and channels, and
+PySyncObj's its sockets."""
 README_HOST = """**The host**: three processes on one machine, with synced writes of 16 bytes;
 ↓ means that lower is better, ↑ higher. Rust and libraft write from callbacks, and our callers in
 C, Go and Python block. A peer has its best settings and calls, blocking or not. Failover is from
