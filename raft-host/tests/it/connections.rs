@@ -61,6 +61,26 @@ fn a_leader_whose_port_refuses_connections_is_replaced_before_any_timer_expires(
 }
 
 #[test]
+fn a_lost_connection_is_dialed_again_at_once_and_then_without_waiting_for_a_tick() {
+    let [mut pair, ..] = pairs();
+    run(&mut pair, 30);
+    let Side { engine, outside } = &mut pair[0];
+    engine.turn(outside);
+    let (began, dials) = (outside.now, outside.dials.len());
+    [DIALED, ACCEPTED].into_iter().for_each(|connection| engine.on_closed(connection, "broken"));
+    engine.turn(outside);
+    assert_eq!(outside.dials.len(), dials + 1);
+    // A process that is ending has accepted that dial.
+    engine.on_closed(outside.dials[dials].0, "reset");
+    engine.turn(outside);
+    assert_eq!(outside.dials.len(), dials + 1);
+    outside.now = began + Duration::from_millis(50);
+    assert!(engine.next_turn() <= outside.now);
+    engine.turn(outside);
+    assert_eq!(outside.dials.len(), dials + 2);
+}
+
+#[test]
 fn a_frame_before_the_handshake_closes_the_connection_and_has_no_other_effect() {
     let (welcome, refusal_of_an_old_copy) = (&[2][..], &[3, 2, 0, 0, 0, 0][..]);
     for body in [refusal_of_an_old_copy, welcome] {
@@ -194,10 +214,12 @@ fn connections_to_a_host_that_falls_silent_again_and_again_do_not_pile_up() {
 fn commands_are_forwarded_again_if_the_connection_changes_while_no_leader_is_known() {
     let mut engines = Engines::founded(3);
     // The group is idle, so the leader sends no heartbeats until a member wakes it. Hold back host
-    // 2's messages to the leader, so that host 2 cannot wake it.
+    // 2's messages to the leader, and allow no new connection, so that host 2 cannot wake it.
     engines.hold(2, 1, true);
+    engines.parted = vec![[1, 2]];
     engines.propose(2, "a");
     engines.run_until(|engines| engines.status(2).leader.is_none());
+    engines.parted.clear();
     engines.cut([1, 2]);
     engines.write(2, "b");
     assert_eq!(engines.commands(2), "a b");

@@ -117,8 +117,8 @@ impl Cluster {
         }
     }
 
-    fn reset_leader(&mut self, delay: u64) {
-        self.world.network.of(LEADER).into_iter().for_each(|end| self.reset(end, delay));
+    fn reset_connections(&mut self, host: usize, delay: u64) {
+        self.world.network.of(host).into_iter().for_each(|end| self.reset(end, delay));
     }
 
     /// Calls each group on each caller, and waits until all calls have succeeded.
@@ -208,7 +208,7 @@ fn with_many_seeds(test: impl Fn(u64)) {
 fn check_kill(mut cluster: Cluster, notice: u64, limit: u64) {
     let next_terms = cluster.terms.iter().map(|(group, term)| (*group, term + 1)).collect();
     cluster.world.stop(LEADER, None);
-    cluster.reset_leader(notice);
+    cluster.reset_connections(LEADER, notice);
     cluster.finish();
     check!(cluster.terms == next_terms, "failover", "a split vote: {:?}", cluster.terms);
     let longest = cluster.longest_call;
@@ -245,7 +245,7 @@ fn calls_succeed_if_the_killed_leader_starts_again_at_once() {
     with_many_seeds(|seed| {
         let mut cluster = Cluster::new(seed, 3, 200);
         cluster.world.stop(LEADER, None);
-        cluster.reset_leader(MILLIS);
+        cluster.reset_connections(LEADER, MILLIS);
         let pause = cluster.random.between(0, 60 * MILLIS);
         cluster.run_for(pause);
         cluster.start(LEADER);
@@ -258,7 +258,7 @@ fn a_leader_stays_if_its_connections_are_reset_again_and_again() {
     with_many_seeds(|seed| {
         Cluster::new(seed, 3, 2 * MILLIS).check_leader_stays(|cluster| {
             for _ in 0..20 {
-                cluster.reset_leader(MILLIS);
+                cluster.reset_connections(LEADER, MILLIS);
                 let pause = cluster.random.between(MILLIS, 400 * MILLIS);
                 cluster.run_for(pause);
             }
@@ -276,9 +276,27 @@ fn a_leader_stays_if_a_firewall_rejects_a_minority_of_its_group() {
                 }
                 // Calls that already wait on the rejected hosts may fail.
                 cluster.calls.clear();
-                cluster.reset_leader(MILLIS);
+                cluster.reset_connections(LEADER, MILLIS);
             });
         }
+    });
+}
+
+#[test]
+fn a_leader_stays_if_one_follower_is_rejected_and_the_other_restarts() {
+    with_many_seeds(|seed| {
+        Cluster::new(seed, 3, 200).check_leader_stays(|cluster| {
+            cluster.callers = vec![LEADER];
+            cluster.calls.clear();
+            cluster.world.network.cut(LEADER, 1);
+            cluster.reset_connections(1, MILLIS);
+            let pause = cluster.random.between(50 * MILLIS, 400 * MILLIS);
+            cluster.run_for(pause);
+            cluster.world.stop(2, None);
+            cluster.reset_connections(2, MILLIS);
+            cluster.run_for(100 * MILLIS);
+            cluster.start(2);
+        });
     });
 }
 
@@ -287,7 +305,13 @@ fn a_leader_that_accepts_no_connections_stays_if_it_dials_again_at_once() {
     with_many_seeds(|seed| {
         Cluster::new(seed, 3, 2 * MILLIS).check_leader_stays(|cluster| {
             cluster.world.network.firewalled = Some(LEADER);
-            cluster.reset_leader(MILLIS);
+            // The leader may reach only one follower, which must not vote for the other.
+            if cluster.random.percent(70) {
+                cluster.callers = vec![1];
+                cluster.calls.clear();
+                cluster.world.network.cut(LEADER, 2);
+            }
+            cluster.reset_connections(LEADER, MILLIS);
         });
     });
 }

@@ -121,7 +121,6 @@ impl Engine {
         snapshots.on_closed(connection, reason, clocks.now, peers, out);
         self.incoming.on_closed(connection, clocks.now);
         if let Some(endpoint) = peers.on_closed(connection, reason, clocks.now, out) {
-            peers.dial(clocks.now);
             for id in self.groups.ticked_ids() {
                 self.with_running(id, |group, _| {
                     group.on_connected(endpoint);
@@ -133,6 +132,7 @@ impl Engine {
             // folder, this host can then detect that the epoch went backwards.
             self.store_known_if_room();
         }
+        self.deadlines.dial = self.context.peers.directory.next_dial();
     }
 
     /// Handles all frames received on a connection.

@@ -91,6 +91,9 @@ struct Deadlines {
     /// copy.
     store_epochs: Duration,
     next_chunk: Option<Duration>,
+    /// When to dial again after a connection has closed. A failover waits for that dial, and often
+    /// for a second one: a process that is ending may still accept the first.
+    dial: Option<Duration>,
     /// The earliest time to retry a sync that failed for lack of space.
     retry_sync: Duration,
     /// The disk counts as full until this time.

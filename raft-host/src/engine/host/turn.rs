@@ -71,6 +71,9 @@ impl Engine {
         }
         self.check_space();
         self.take_inputs(env);
+        if self.deadlines.dial.take_if(|at| *at <= self.context.now()).is_some() {
+            self.context.peers.dial(self.context.now());
+        }
         if self.context.now() >= self.deadlines.tick {
             self.tick(env);
         }
@@ -130,7 +133,7 @@ impl Engine {
         if has_work {
             return Duration::ZERO;
         }
-        [deadlines.next_chunk, groups.next_alarm()]
+        [deadlines.next_chunk, deadlines.dial, groups.next_alarm()]
             .into_iter()
             .flatten()
             .fold(deadlines.tick, Ord::min)

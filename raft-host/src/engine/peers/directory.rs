@@ -339,6 +339,14 @@ impl Directory {
         self.peers.get(&host)?.last_error.as_deref()
     }
 
+    /// When the next dial is due.
+    pub(crate) fn next_dial(&self) -> Option<Duration> {
+        let waiting = self.peers.values().flat_map(|peer| {
+            peer.addresses.iter().filter(|address| peer.needs_dial(address) && !address.is_dialing)
+        });
+        waiting.map(|address| address.next_dial).min()
+    }
+
     /// Returns the dials that are due, and marks them as started.
     pub(super) fn begin_dials(
         &mut self,

@@ -7,7 +7,7 @@
 //!
 //! All survivors begin at almost the same moment. To avoid a split vote, they take turns by rank,
 //! and each ignores the pre-votes of all but the best candidate that it knows. Ignoring a message
-//! is always safe. If no election has begun after an election timeout, Raft's timers take over.
+//! is always safe. Raft's timers take over once the leader has been silent for an election timeout.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -39,33 +39,34 @@ impl Candidate {
 
 /// The state of a voter whose leader's host refuses connections.
 pub(crate) struct Failover {
-    leader: Route,
-    term: Term,
-    until: Duration,
-    best: Candidate,
-    /// When this member next sends pre-votes. `None` once it knows a better candidate.
+    pub(crate) term: Term,
+    began: Duration,
+    /// The only member whose pre-votes count. `None` if the failover is suspended.
+    best: Option<Candidate>,
+    /// When this member next sends pre-votes. `None` unless it is the best candidate.
     pub(crate) next_turn: Option<Duration>,
 }
 
 impl Failover {
     /// `place` is the number of surviving voters with a lower rank than `own`. Even the first of
     /// them waits for one turn, in which the others notice too, or a running leader reconnects.
-    pub(crate) fn new(
-        leader: Route,
-        term: Term,
-        own: Candidate,
-        place: u32,
-        context: &Context,
-    ) -> Self {
+    pub(crate) fn new(term: Term, own: Candidate, place: u32, context: &Context) -> Self {
         let next_turn = Some(context.now() + context.tick() / TURNS_PER_TICK * (place + 1));
-        Self { leader, term, until: context.after_timeouts(1), best: own, next_turn }
+        Self { term, began: context.now(), best: Some(own), next_turn }
     }
 
-    /// Whether an election has begun, the time is up, or the old leader's host is back.
-    pub(crate) fn is_over(&self, term: Term, context: &Context) -> bool {
-        term != self.term
-            || context.now() >= self.until
-            || context.peers.directory.is_connected(self.leader)
+    /// Whether the host of another member has reconnected. That is either the old leader, which may
+    /// still lead, or a member that may have restarted. Such a member knows no leader yet, so it
+    /// would grant a pre-vote even if the leader runs.
+    pub(crate) fn has_returned(&self, other: Route, context: &Context) -> bool {
+        let directory = &context.peers.directory;
+        directory.is_connected(other) && directory.has_changed_since(other.host, self.began)
+    }
+
+    /// Makes this member neither send nor grant pre-votes, as if it still trusted its leader.
+    pub(crate) const fn suspend(&mut self) {
+        self.best = None;
+        self.next_turn = None;
     }
 
     /// Whether this member must send pre-votes now.
@@ -79,10 +80,10 @@ impl Failover {
 
     /// Notes another member's pre-vote. Returns whether the Raft node may see it.
     pub(crate) fn on_pre_vote(&mut self, candidate: Candidate) -> bool {
-        if candidate > self.best {
-            self.best = candidate;
+        if self.best.is_some_and(|best| candidate > best) {
+            self.best = Some(candidate);
             self.next_turn = None;
         }
-        candidate == self.best
+        self.best == Some(candidate)
     }
 }

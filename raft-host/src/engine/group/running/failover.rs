@@ -16,7 +16,6 @@ impl Running {
 
     /// Called when every address of the leader's host has refused a connection.
     pub(crate) fn on_leader_down(&mut self, context: &mut Context) -> Result<(), Failure> {
-        let Some(leader) = self.leader() else { return Ok(()) };
         if self.rest.is_resting() {
             self.wake(context);
             self.on_silence(Some(Silence::PrepareElection), context);
@@ -24,7 +23,7 @@ impl Running {
         if self.voters().any(|voter| voter.id == self.own) {
             let own = Candidate::new(self.tag.group, self.own, self.node.last_position());
             let term = self.node.hard_state().term;
-            let failover = Failover::new(leader, term, own, self.place_as_candidate(), context);
+            let failover = Failover::new(term, own, self.place_as_candidate(), context);
             self.failover = Some(Box::new(failover));
         }
         Ok(self.node.forget_leader()?)
@@ -38,12 +37,18 @@ impl Running {
         survivors.filter(|voter| rank(self.tag.group, voter.id) < own).count() as u32
     }
 
-    /// Returns the failover that is under way, if any.
+    /// Returns the failover that is under way, if any. It ends when a leader is heard, an election
+    /// begins, or the old leader has been silent for an election timeout.
     fn current_failover(&mut self, context: &Context) -> Option<&mut Failover> {
-        let node = &self.node;
-        self.failover.take_if(|failover| {
-            node.soft_state().leader.is_some() || failover.is_over(node.hard_state().term, context)
-        });
+        let failover = self.failover.as_ref()?;
+        if self.node.soft_state().leader.is_some()
+            || self.node.hard_state().term != failover.term
+            || self.rest.has_lost_leader()
+        {
+            self.failover = None;
+        } else if self.others().any(|(other, _)| failover.has_returned(other, context)) {
+            self.failover.as_mut()?.suspend();
+        }
         self.failover.as_deref_mut()
     }
 
