@@ -266,7 +266,7 @@ fn seeds_give_the_same_simulation_runs_as_in_earlier_releases() {
         simulation.run(60, client).unwrap();
         simulation.step().unwrap()
     };
-    let expected = [(1, 7010702073337818600), (3, 14148893985364606092), (4, 17498711686153350554)];
+    let expected = [(1, 7010702073337818600), (3, 14148893985364606092), (4, 4144868231119746675)];
     assert_eq!([(1, 1), (2, 3), (3, 5)].map(last_step), expected);
 }
 

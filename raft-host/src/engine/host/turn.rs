@@ -71,8 +71,9 @@ impl Engine {
         }
         self.check_space();
         self.take_inputs(env);
-        if self.deadlines.dial.take_if(|at| *at <= self.context.now()).is_some() {
+        if self.deadlines.dial.is_some_and(|at| at <= self.context.now()) {
             self.context.peers.dial(self.context.now());
+            self.deadlines.dial = self.context.peers.directory.next_dial();
         }
         if self.context.now() >= self.deadlines.tick {
             self.tick(env);

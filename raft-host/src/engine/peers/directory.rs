@@ -49,6 +49,8 @@ pub(crate) struct Link {
     /// The connection on which frames are sent.
     pub(crate) connection: Option<ConnectionId>,
     pub(crate) version: Version,
+    /// When the latest connection was opened.
+    pub(crate) opened: Duration,
     pub(crate) last_heard: Duration,
     /// The peer's wall clock minus this host's monotonic clock, in microseconds.
     pub(crate) clock_offset: Option<i128>,

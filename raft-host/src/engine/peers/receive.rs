@@ -241,6 +241,7 @@ impl Peers {
             folder,
             connection: Some(id),
             version,
+            opened: clocks.now,
             last_heard: clocks.now,
             clock_offset,
             is_silent: false,

@@ -59,8 +59,7 @@ impl Failover {
     /// still lead, or a member that may have restarted. Such a member knows no leader yet, so it
     /// would grant a pre-vote even if the leader runs.
     pub(crate) fn has_returned(&self, other: Route, context: &Context) -> bool {
-        let directory = &context.peers.directory;
-        directory.is_connected(other) && directory.has_changed_since(other.host, self.began)
+        context.peers.directory.connected(other).is_some_and(|link| link.opened >= self.began)
     }
 
     /// Makes this member neither send nor grant pre-votes, as if it still trusted its leader.
