@@ -188,8 +188,8 @@ LOG_SECTIONS = {
 
 README_CORE = """**The core**: CPU ns for an entry of 128 bytes on three members, without disk and
 network; lower is better. A cell has our figure, then that of the peer's best variant. The better
-one is bold, and a dash is not measured. openraft's figures include its tasks and channels, and
-PySyncObj's its sockets."""
+one is bold, and a dash is not measured. openraft's figures include tasks, and PySyncObj's
+sockets."""
 README_HOST = """**The host**: three processes on one machine, with synced writes of 16 bytes;
 ↓ means that lower is better, ↑ higher. Rust and libraft write from callbacks, and our callers in
 C, Go and Python block. A peer has its best settings and calls, blocking or not. Failover is from
@@ -201,12 +201,10 @@ user writes for that, the peers in Go reach these writes/s: {figures}
 CORE_PAIRS = [
     ("Rust / raft-rs 0.7", "raftcore", ["raft-rs", "raft-rs-best"]),
     ("Rust / openraft 0.10", "raftcore", ["openraft"]),
-    ("C / libraft 0.15", "raftcore-c", ["c-raft", "c-raft-late"]),
     ("C / libraft 0.22", "raftcore-c", ["c-raft-0.22", "c-raft-0.22-late"]),
     ("Go / etcd's raft 3.6", "raftcore-go", ["etcd-raft-3.6"]),
     ("Go / etcd's raft 3.7", "raftcore-go", ["etcd-raft"]),
     ("Go, messages as bytes / etcd's raft 3.6", "raftcore-go-bytes", ["etcd-raft-3.6"]),
-    ("Go, messages as bytes / etcd's raft 3.7", "raftcore-go-bytes", ["etcd-raft"]),
     ("Python / PySyncObj 0.3", "raftcore-python", ["pysyncobj"]),
 ]
 HOST_PAIRS = [

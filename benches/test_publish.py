@@ -228,7 +228,6 @@ class Pages(unittest.TestCase):
     def test_the_readme_compares_gos_messages_as_bytes_with_both_versions_of_etcd(self) -> None:
         readme = pages.readme(whole_run())
         self.assertRegex(readme, r"as bytes / etcd's raft 3.6 .* \*\*100\*\* / 400 \|\n")
-        self.assertRegex(readme, r"as bytes / etcd's raft 3.7 .* \*\*100\*\* / 200 \|\n")
 
     def test_the_pages_name_the_versions_of_the_peers_that_are_built(self) -> None:
         for abouts, name, folder, module in (

@@ -43,7 +43,7 @@ class Checks(unittest.TestCase):
 
     def test_overlong_files_are_reported(self):
         self.check(tidy.check_length("x.py", "\n" * 801), "801 lines")
-        self.check(tidy.check_length("README.md", "\n" * 191), "190 is the limit")
+        self.check(tidy.check_length("README.md", "\n" * 201), "200 is the limit")
         self.check(tidy.check_length("x.py", "\n" * 800))
 
     def test_bad_white_space_is_reported(self):
