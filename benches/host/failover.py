@@ -32,7 +32,8 @@ ONE_WRITE = "fill 1"
 
 def kill(cluster: Cluster, leader: Member) -> Figures:
     """Kills the leader, lets both survivors write, and waits for the first acknowledgement."""
-    survivors = {one.process.stdout: one for one in cluster.members if one is not leader}
+    others = (one for one in cluster.members if one is not leader)
+    survivors = {one.process.stdout: one for one in others if one.process.stdout}
     began, fails = time.monotonic(), 0
     leader.process.kill()
     for survivor in survivors.values():

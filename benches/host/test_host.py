@@ -109,7 +109,7 @@ class Figures(unittest.TestCase):
         self.assertEqual((found["failover"], found["failover p90"], found["fails"]), (5.5, 9, 1))
 
     def test_a_write_that_escaped_the_slow_disk_is_refused(self) -> None:
-        found = {"p50": 7000, "p99": 9000, "fails": 0, "write_min": 10_100, "write_p50": 11_000}
+        found = {"p50": 7000, "p99": 9000, "fails": 0, "write_min": 10_100.0, "write_p50": 11_000}
         self.assertEqual(slow_disk.figures("ours", found)["write_p50"], 11)
         with self.assertRaisesRegex(MemberError, "not delayed: a write took 0.4 ms"):
             slow_disk.figures("ours", found | {"write_min": 400})
@@ -130,7 +130,7 @@ class Processes(unittest.TestCase):
         build(["slow-syncs"])
         # The folder is in memory, so that a busy disk cannot make a call slow.
         with TemporaryDirectory(dir="/dev/shm") as folder:
-            command = [SLOW_SYNCS, "300", sys.executable, "-c", TIMED_CALLS]
+            command = [str(SLOW_SYNCS), "300", sys.executable, "-c", TIMED_CALLS]
             output = subprocess.check_output(command, cwd=folder, text=True, timeout=60)
         is_delayed = [float(seconds) >= 0.3 for seconds in output.split()]
         self.assertEqual(is_delayed, [True, True, True, False])
