@@ -1,4 +1,5 @@
 //! Commands across a change of leader, a lost connection and a restart, each at most once in a run.
+//! In other runs the only fault is that the followers' disks are full.
 //!
 //! No command is applied twice. A command that succeeded is applied, and one that failed with
 //! `NotAccepted` is not. The commands have neither a session nor a request id.
@@ -35,6 +36,8 @@ pub(crate) enum Event {
     /// The connections between these hosts break. They may dial again.
     Cut(u64, u64),
     Restart(u64),
+    /// The disks of all hosts but this one, the leader, are full until the faults end.
+    FillDisks(u64),
 }
 
 #[derive(Default)]
@@ -42,6 +45,7 @@ pub(crate) struct Forwarding {
     has_changed_leader: bool,
     has_cut: bool,
     has_restarted: bool,
+    has_filled_disks: bool,
 }
 
 fn options_of(host: u64) -> Options {
@@ -82,9 +86,15 @@ impl Scenario for Forwarding {
 
     fn events(&self, cluster: &Cluster) -> Vec<Event> {
         let mut events = Vec::new();
+        if self.has_filled_disks {
+            return events;
+        }
         if let Some(leader) = leader(cluster).filter(|_| !self.has_changed_leader) {
             events.extend(HOSTS.into_iter().filter(|&host| host != leader).map(Event::Transfer));
             events.push(Event::Isolate(leader));
+            if !self.has_cut && !self.has_restarted {
+                events.push(Event::FillDisks(leader));
+            }
         }
         if !self.has_cut {
             events.extend([Event::Cut(1, 2), Event::Cut(1, 3), Event::Cut(2, 3)]);
@@ -113,6 +123,15 @@ impl Scenario for Forwarding {
                 self.has_restarted = true;
                 cluster.restart(&options_of(host), cluster.folder(host));
             }
+            Event::FillDisks(leader) => {
+                self.has_filled_disks = true;
+                for (_, host) in cluster.hosts.iter().filter(|(id, _)| **id != leader) {
+                    host.disk.set_capacity(Some(host.disk.used()));
+                }
+                // The followers notice within an election timeout, and tell the leader.
+                let known = cluster.now + 2 * ELECTION;
+                run_until(cluster, |cluster| cluster.now >= known);
+            }
         }
     }
 
@@ -126,6 +145,11 @@ impl Scenario for Forwarding {
 
     fn finish(self, cluster: &mut Cluster) -> Outcomes {
         cluster.network.isolated = None;
+        if self.has_filled_disks {
+            cluster.hosts.values().for_each(|host| host.disk.set_capacity(None));
+            let known = cluster.now + 5 * ELECTION;
+            run_until(cluster, |cluster| cluster.now >= known);
+        }
         run_until(cluster, |cluster| {
             let is_late = cluster.network.wires.iter().any(|it| it.delayed_until > cluster.now);
             !is_late && !cluster.has_pending_calls()
