@@ -197,7 +197,7 @@ class Pages(unittest.TestCase):
 
     def test_the_last_release_is_published_only_in_the_failover_tables(self) -> None:
         text = "".join(publish.texts(whole_run()).values())
-        rows = [line for line in text.splitlines() if line.startswith("|") and RELEASE in line]
+        rows = [line for line in text.splitlines() if RELEASE in line]
         self.assertEqual(rows, [f"| release {RELEASE} | 1.25 |"] * 2)
 
     def test_the_readme_names_the_other_libraries_and_matches_the_result_pages(self) -> None:

@@ -1,5 +1,5 @@
 //! Commands across a change of leader, a lost connection and a restart, each at most once in a run.
-//! In other runs the only fault is that the followers' disks are full.
+//! In the place of the change of leader, the followers' disks may fill up.
 //!
 //! No command is applied twice. A command that succeeded is applied, and one that failed with
 //! `NotAccepted` is not. The commands have neither a session nor a request id.
@@ -86,9 +86,6 @@ impl Scenario for Forwarding {
 
     fn events(&self, cluster: &Cluster) -> Vec<Event> {
         let mut events = Vec::new();
-        if self.has_filled_disks {
-            return events;
-        }
         if let Some(leader) = leader(cluster).filter(|_| !self.has_changed_leader) {
             events.extend(HOSTS.into_iter().filter(|&host| host != leader).map(Event::Transfer));
             events.push(Event::Isolate(leader));
@@ -124,6 +121,7 @@ impl Scenario for Forwarding {
                 cluster.restart(&options_of(host), cluster.folder(host));
             }
             Event::FillDisks(leader) => {
+                self.has_changed_leader = true;
                 self.has_filled_disks = true;
                 for (_, host) in cluster.hosts.iter().filter(|(id, _)| **id != leader) {
                     host.disk.set_capacity(Some(host.disk.used()));
@@ -162,6 +160,8 @@ impl Scenario for Forwarding {
         let history = histories.max_by_key(|history| history.len()).unwrap();
         let mut outcomes = outcomes_of_frames(cluster);
         outcomes.extend(cluster.calls.iter().filter_map(|call| check(call, history)));
+        // The other outcomes must be reached without the help of full disks.
+        outcomes.retain(|outcome| !self.has_filled_disks || *outcome == REFUSED);
         outcomes
     }
 }
