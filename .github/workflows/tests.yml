@@ -45,7 +45,7 @@ jobs:
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       # The version is fixed, because each release of clippy has new lints.
       - run: |
-          rustup toolchain install 1.95.0 --profile minimal --component clippy,rustfmt
+          rustup toolchain install 1.95.0 --profile minimal --component clippy,rustfmt,rust-src
           rustup default 1.95.0
       - run: ${{ matrix.command }}
       - uses: actions/upload-artifact@330a01c490aca151604b8cf639adc76d48f6c5d4 # v5.0.0

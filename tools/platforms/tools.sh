@@ -1,4 +1,5 @@
-# Finds and installs cross compilers. The other scripts in this folder source this file.
+# Finds and installs cross compilers. The other scripts in this folder source this file, and so does
+# tests/sanitize/run.
 #
 # The compilers are kept in target/platforms. Set PLATFORM_TOOLS to share them among several clones.
 # shellcheck shell=bash
@@ -73,25 +74,30 @@ has_sources() {
     [ -f "$(rustc --print sysroot 2>/dev/null)/lib/rustlib/src/rust/library/Cargo.lock" ]
 }
 
+# Makes `cargo` and `rustc` a toolchain that has the sources of the standard library. Fails if there
+# is none.
+use_rust_with_sources() {
+    has_sources && return
+    if ! [ -x "$tools/rust/bin/cargo" ]; then
+        command -v micromamba >/dev/null || return 1
+        (
+            flock 9
+            [ -x "$tools/rust/bin/cargo" ] ||
+                micromamba create --yes --quiet --prefix "$tools/rust" \
+                    --channel conda-forge rust=1.96.0 rust-src=1.96.0 >&2
+        ) 9>"$tools/lock" || return 1
+    fi
+    export PATH=$tools/rust/bin:$PATH
+    unset RUSTUP_TOOLCHAIN
+}
+
 # If Rust's standard library is not installed for a target, sets `build_std` to the cargo options
 # that compile it from source.
 need_rust() { # target
     build_std=()
     has_standard_library "$1" && return
-    if ! has_sources; then
-        if ! [ -x "$tools/rust/bin/cargo" ]; then
-            command -v micromamba >/dev/null ||
-                fail "Rust's standard library for $1 is missing: rustup target add $1"
-            (
-                flock 9
-                [ -x "$tools/rust/bin/cargo" ] ||
-                    micromamba create --yes --quiet --prefix "$tools/rust" \
-                        --channel conda-forge rust=1.96.0 rust-src=1.96.0 >&2
-            ) 9>"$tools/lock" || fail "no Rust for $1: try rustup target add $1"
-        fi
-        export PATH=$tools/rust/bin:$PATH
-        unset RUSTUP_TOOLCHAIN
-    fi
+    use_rust_with_sources ||
+        fail "Rust's standard library for $1 is missing: rustup target add $1"
     # -Zbuild-std needs a nightly compiler, or RUSTC_BOOTSTRAP.
     export RUSTC_BOOTSTRAP=1
     build_std=(-Zbuild-std=std,panic_unwind,test)
