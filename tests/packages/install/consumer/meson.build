@@ -1,0 +1,3 @@
+project('consumer', 'c')
+executable('shared', 'main.c', dependencies: dependency('raftcore'))
+executable('static', 'main.c', dependencies: dependency('raftcore-static'))
