@@ -169,7 +169,9 @@ PARTS = [
         tests/guide/tutorial.py""", long="tests/guide/run", after=BUILD),
     Part("tests/mutants", quick="tests/mutants/run --check"),
 
-    Part("tests/host/examples", ci="tests/host/examples/run", after=BUILD, waits=True),
+    Part("tests/host/examples", ci="tests/host/examples/run", long="""
+        tests/host/examples/run rocksdb
+        SANITIZE=1 tests/host/examples/run rocksdb""", after=BUILD, waits=True),
     Part("tests/services/requests", quick="tests/services/requests/run c",
          ci="tests/services/requests/run go python", long="tests/services/requests/run growth",
          after=BUILD, waits=True),
