@@ -60,7 +60,7 @@ static raftcore_status restore(void *user_data, raftcore_input *input)
     struct jobs *jobs = user_data;
     raftcore_status status =
         raftcore_input_read(input, jobs->text, sizeof jobs->text, &jobs->len, NULL);
-    /* `apply` never fills the buffer, so a snapshot that does is from a larger queue. */
+    /* A full buffer means that the snapshot was too large, and was cut off. */
     return jobs->len < sizeof jobs->text ? status : RAFTCORE_ERR_STORAGE;
 }
 

@@ -1,4 +1,4 @@
-//! The limits of `docs/src/host-guarantees.md`, as far as a run of `membership` can reach them.
+//! The limits of `docs/src/host-limits.md`, as far as a run of `membership` can reach them.
 //!
 //! Each limit is tracked from what the network allows and what the hosts' statuses show. It does
 //! not depend on the frames or records with which the engine protects itself. The loss of a

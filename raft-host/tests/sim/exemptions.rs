@@ -43,7 +43,7 @@ pub(crate) mod allowed {
 
     /// A member that is closed, has stopped, or runs on an old copy need not serve calls.
     ///
-    /// > host-guarantees.md: group not opened | Not ready.
+    /// > host-guarantees.md: the program has not opened the group | Not ready.
     /// > host-guarantees.md: An old copy of a folder is put back. | The host stops
     pub(crate) fn takes_no_part(sim: &Simulator, host: usize, group: usize) -> bool {
         !sim.runs(host, group) || sim.hosts[host].folder.copy.is_some()
@@ -51,8 +51,8 @@ pub(crate) mod allowed {
 
     /// A member that has fallen behind through slow calls need not serve calls.
     ///
-    /// > host-guarantees.md: slow or hung state machine | Not ready after 1; its own calls may time
-    /// > out.
+    /// > host-guarantees.md: slow or hung state machine | Not ready after 1 s; its own calls may
+    /// > time out.
     pub(crate) fn works_off_slow_calls(sim: &Simulator, host: usize, group: usize) -> bool {
         // About the number of entries that the clients write in two election timeouts.
         const MANY_ENTRIES: u64 = 25;
@@ -68,7 +68,7 @@ pub(crate) mod allowed {
 
     /// While the leader's disk is nearly full, a majority must serve calls, but not each member.
     ///
-    /// > host-guarantees.md: A leader that is short of disk space keeps no entries for lagging
+    /// > host-limits.md: A leader that is short of disk space keeps no entries for lagging
     /// > members, which may then receive snapshots repeatedly.
     pub(crate) fn leader_lacks_room(sim: &Simulator, group: usize) -> bool {
         sim.leader(group).is_some_and(|leader| sim.hosts[leader].is_disk_limited)
@@ -90,7 +90,7 @@ pub(crate) mod allowed {
     /// A slow leader may keep leading for this long after its first command. The fourth election
     /// timeout is for the ticks that notice the slowness, and for the election.
     ///
-    /// > host-guarantees.md: Transfers leadership after 3.
+    /// > host-guarantees.md: Transfers leadership after 3 s.
     pub(crate) const fn time_to_hand_over(plan: &Plan) -> u64 {
         4 * plan.timeout
     }
@@ -115,8 +115,8 @@ pub(crate) mod allowed {
     ///
     /// > host-guarantees.md: The rest queue, and fail with `NotAccepted` after three quarters of
     /// > their timeout.
-    /// > host-guarantees.md: slow or hung state machine | Not ready after 1; its own calls may time
-    /// > out.
+    /// > host-guarantees.md: slow or hung state machine | Not ready after 1 s; its own calls may
+    /// > time out.
     pub(crate) const fn recovery_from_overload(plan: &Plan) -> u64 {
         plan.call_timeout() + plan.timeout
     }
@@ -132,7 +132,7 @@ pub(crate) mod allowed {
     /// A call may fail if the group changed its leader during the call.
     ///
     /// > troubleshooting.md: No leader | Calls fail with `NotAccepted` or `OutcomeUnknown`.
-    /// > host-guarantees.md: A new leader must first apply its backlog.
+    /// > host-limits.md: A new leader must first apply its backlog.
     pub(crate) const fn spans_election(call: &FailedCall, progress: &Progress) -> bool {
         progress.leader_changed >= call.began
     }
@@ -140,9 +140,9 @@ pub(crate) mod allowed {
     /// A call may fail if it needs a member that a slow job has set back, and that was not ready
     /// during the call. It needs its own `host`, and a majority. Seed 4000253 shows the latter.
     ///
-    /// > host-guarantees.md: slow or hung state machine | Not ready after 1; its own calls may time
-    /// > out.
-    /// > host-guarantees.md: If the other voters are no majority without that follower, the calls
+    /// > host-guarantees.md: slow or hung state machine | Not ready after 1 s; its own calls may
+    /// > time out.
+    /// > host-limits.md: If the other voters are no majority without that follower, the calls
     /// > of all members wait for it, and may time out.
     pub(crate) fn needs_member_set_back(
         call: &FailedCall,
@@ -169,7 +169,7 @@ pub(crate) mod allowed {
     /// A write may be refused if its member still has the queue of an overload, and a connection
     /// was corrupted during the call. Seed 6000442 shows that.
     ///
-    /// > host-guarantees.md: After an overload, the queue shrinks only as fast as the state machine
+    /// > host-limits.md: After an overload, the queue shrinks only as fast as the state machine
     /// > has time to spare. Until it is empty, a short interruption can be enough to fail a
     /// > command.
     pub(crate) fn is_interrupted_in_queue(sim: &Simulator, call: &FailedCall) -> bool {
@@ -184,7 +184,7 @@ pub(crate) mod allowed {
     /// A write that waited behind an overload may time out on a member that was not ready, or that
     /// `lags` behind its leader. Seed 126 shows the second case.
     ///
-    /// > host-guarantees.md: A member that falls behind in an overload stays behind while the load
+    /// > host-limits.md: A member that falls behind in an overload stays behind while the load
     /// > lasts, even if it is as fast as the others. Its queued commands can then end with
     /// > `OutcomeUnknown`, even while it is still ready.
     pub(crate) fn is_sent_while_behind(call: &FailedCall, last_unready: u64, lags: bool) -> bool {
@@ -197,7 +197,7 @@ pub(crate) mod allowed {
     /// time that the fastest caller's machine takes, in percent of the majority's. `one_of_each` is
     /// the longest time for one command of each caller.
     ///
-    /// > host-guarantees.md: A burst can leave the majority unready until it is applied. No call
+    /// > host-limits.md: A burst can leave the majority unready until it is applied. No call
     /// > fails, but leadership may move to a faster member. That happens if the burst's member is
     /// > over a quarter faster than the majority, or if one round trip plus two commands of each
     /// > bursting host and group take over a quarter of an election timeout.
@@ -222,7 +222,7 @@ pub(crate) mod allowed {
 
     /// A corrupted connection can leave the leader without a majority for a moment.
     ///
-    /// > host-guarantees.md: A leader that cannot commit turns forwarded commands back. If it
+    /// > host-limits.md: A leader that cannot commit turns forwarded commands back. If it
     /// > recovers within the next round trip and takes a later command first, they fail with
     /// > `NotAccepted` before their timeout.
     pub(crate) fn is_overtaken_without_majority(sim: &Simulator, error: &Error) -> bool {
@@ -270,7 +270,7 @@ pub(crate) mod allowed {
     /// entries, so this assumes a window in each unapplied entry, for at most `HOSTS` entries. The
     /// log may take twice the space of its live data.
     ///
-    /// > host-guarantees.md: After a start or a sudden slowdown, each host may append 128 commands
+    /// > host-limits.md: After a start or a sudden slowdown, each host may append 128 commands
     /// > to a group, or eight times the number that it had in flight if that is more.
     pub(crate) fn bytes_in_flight(state: &HostState, plan: &Plan) -> u64 {
         // One of the two batches that make up the 128 commands.
@@ -310,7 +310,7 @@ pub(crate) mod allowed {
 
     /// `at.time` may differ from the true time, by `off`, after clocks were wrong.
     ///
-    /// > host-guarantees.md: A majority of the voters must have correct clocks. Otherwise `at.time`
+    /// > host-limits.md: A majority of the voters must have correct clocks. Otherwise `at.time`
     /// > is merely monotonic. After a restart it may lag until such a majority is connected.
     pub(crate) const fn may_time_be_off(history: &History, off: i64) -> bool {
         !history.has_true_time || off < 0 && history.may_lag
@@ -341,7 +341,7 @@ pub(crate) mod allowed {
     /// A host on an old copy may act as a member whose data it lacks. It may serve calls only if no
     /// other host knows better.
     ///
-    /// > host-guarantees.md: Only a host that has seen a later state of a folder detects an old
+    /// > host-limits.md: Only a host that has seen a later state of a folder detects an old
     /// > copy.
     pub(crate) const fn cannot_know_its_loss(state: &HostState) -> bool {
         state.folder.copy.is_some()
@@ -353,14 +353,14 @@ pub(crate) mod allowed {
     ///
     /// > host-monitoring.md: A write or sync fails. | It stops all groups and closes its
     /// > connections.
-    /// > host-guarantees.md: A full or failing disk may not store the refusal
+    /// > host-limits.md: A full or failing disk may not store the refusal
     pub(crate) const fn has_failing_disk(state: &HostState) -> bool {
         state.may_stop
     }
 
     /// A host with a full disk may forget that it was refused as an old copy.
     ///
-    /// > host-guarantees.md: A full or failing disk may not store the refusal
+    /// > host-limits.md: A full or failing disk may not store the refusal
     pub(crate) const fn cannot_record_refusal(state: &HostState) -> bool {
         state.is_disk_limited
     }
@@ -380,7 +380,7 @@ pub(crate) mod allowed {
     /// > host-guarantees.md: An old copy of a folder is put back. | The host stops
     /// > host-guarantees.md: Founders have different `members`. | They warn, and the group does not
     /// > start.
-    /// > host-durable.md: is ahead of the folder's log | The group does not open.
+    /// > host-durable.md: is ahead of the folder's log | The group does not start.
     pub(crate) fn is_stopped_by_operator(sim: &Simulator, host: usize, group: usize) -> bool {
         let may_refuse = &sim.hosts[host].folder.may_refuse;
         may_refuse[group] || sim.engine_stop(host).is_some() && may_refuse.contains(&true)
@@ -415,7 +415,7 @@ pub(crate) mod allowed {
 
     /// A second cluster need not answer calls if its founder at the borrowed address has stopped.
     ///
-    /// > host-guarantees.md: a new founder does not start if an older cluster with the same host id
+    /// > host-limits.md: a new founder does not start if an older cluster with the same host id
     /// > dials it: it assumes that it has lost its disk.
     pub(crate) fn is_mistaken_for_member(sim: &Simulator, founder: usize, group: usize) -> bool {
         sim.stop_reason(founder, group).is_some()
