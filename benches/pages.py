@@ -3,6 +3,7 @@ result or setting of the benchmark run."""
 
 import textwrap
 from collections.abc import Callable, Iterator
+from typing import NamedTuple
 
 import report
 from contenders import CONTENDERS
@@ -186,48 +187,61 @@ LOG_SECTIONS = {
     ),
 }
 
-README_CORE = """**The core**: CPU ns for an entry of 128 bytes on three members, without disk and
-network; lower is better. A cell has our figure, then that of the peer's best variant. The better
-one is bold, and a dash is not measured. openraft's figures include tasks, and PySyncObj's
-sockets."""
-README_HOST = """**The host**: three processes on one machine, with synced writes of 16 bytes;
-↓ means that lower is better, ↑ higher. Rust and libraft write from callbacks, and our callers in
-C, Go and Python block. A peer has its best settings and calls, blocking or not. Failover is from
-`kill -9` of the leader to the next acknowledged write, with default timers."""
-README_BATCHERS = """raftcore packs waiting commands into one entry. Behind a batcher that their
-user writes for that, the peers in Go reach these writes/s: {figures}
-([all figures](docs/src/performance.md))."""
-# The rows of README's tables. Each is (title, raftcore in one language, the variants of its peer).
-CORE_PAIRS = [
-    ("Rust / raft-rs 0.7", "raftcore", ["raft-rs", "raft-rs-best"]),
-    ("Rust / openraft 0.10", "raftcore", ["openraft"]),
-    ("C / libraft 0.22", "raftcore-c", ["c-raft-0.22", "c-raft-0.22-late"]),
-    ("Go / etcd's raft 3.6", "raftcore-go", ["etcd-raft-3.6"]),
-    ("Go / etcd's raft 3.7", "raftcore-go", ["etcd-raft"]),
-    ("Go, messages as bytes / etcd's raft 3.6", "raftcore-go-bytes", ["etcd-raft-3.6"]),
-    ("Python / PySyncObj 0.3", "raftcore-python", ["pysyncobj"]),
-]
-HOST_PAIRS = [
-    ("Rust / libraft 0.15 or 0.22", "raftcore", ["libraft", "libraft-0.22"]),
-    ("C / libraft 0.15 or 0.22", "raftcore-c", ["libraft", "libraft-0.22"]),
-    ("Go / dragonboat v4", "raftcore-go", ["dragonboat", "dragonboat, asynchronous"]),
-    ("Go / hashicorp/raft 1.7", "raftcore-go", ["hashicorp", "hashicorp, asynchronous"]),
-    ("Python / PySyncObj", "raftcore-python", []),
+README_HOST = """**The host** beside other libraries, each tuned: three processes on one machine,
+synced writes of 16 bytes, linearizable reads on the leader, default timers. Bold is the best among
+the libraries of one language, and a dash means not measured."""
+README_BATCHERS = """raftcore packs waiting commands into one log entry. The other libraries in Go
+leave that to their users; with such code they reach these writes/s: {figures}."""
+README_CORE = """**The core**: the CPU time to commit an entry of 128 bytes on three members in one
+process, without a disk. Lower is better. "Encoded" adds the time to serialize and parse the
+messages. openraft cannot run without its async runtime, nor PySyncObj without sockets."""
+# The rows of README's tables, by language. Each row has a title, and the contenders of which it
+# shows the best.
+HOST_ROWS = {
+    "Rust": {"raftcore, with callbacks": ["raftcore"]},
+    "C": {
+        "raftcore, with blocking calls": ["raftcore-c"],
+        "libraft, with callbacks (the better of 0.15 and 0.22)": ["libraft", "libraft-0.22"],
+    },
+    "Go": {
+        "raftcore, with blocking calls": ["raftcore-go"],
+        "dragonboat v4": ["dragonboat", "dragonboat, asynchronous"],
+        "hashicorp/raft 1.7": ["hashicorp", "hashicorp, asynchronous"],
+    },
+    "Python": {"raftcore": ["raftcore-python"]},
+}
+CORE_ROWS = {
+    "Rust": {
+        "raftcore": ["raftcore"],
+        "raft-rs 0.7": ["raft-rs", "raft-rs-best"],
+        "openraft 0.10": ["openraft"],
+    },
+    "C": {"raftcore": ["raftcore-c"], "libraft 0.22": ["c-raft-0.22", "c-raft-0.22-late"]},
+    "Go": {
+        "raftcore, through etcd's API": ["raftcore-go"],
+        "raftcore, through [its API for bytes](docs/src/go.md#messages-as-bytes)": [
+            "raftcore-go-bytes"
+        ],
+        "etcd's raft 3.6": ["etcd-raft-3.6"],
+        "etcd's raft 3.7": ["etcd-raft"],
+    },
+    "Python": {"raftcore": ["raftcore-python"], "PySyncObj 0.3": ["pysyncobj"]},
+}
+SMALL_WRITES = "256 writes in flight, 16 bytes"
+# The columns of the host's table. Each is (title, unit, result table, metric, how to choose the
+# best).
+HOST_COLUMNS = [
+    ("median latency of one writer", "ms", "one writer, 16 bytes", "p50", min),
+    ("throughput of 256 writers", "writes/s", SMALL_WRITES, "rate", max),
+    ("throughput of 256 readers", "reads/s", "256 reads in flight", "rate", max),
+    ("median outage after `kill -9` of the leader", "s", "failover under writes", "failover", min),
 ]
 # The columns of the core's table. Each is (title, workload, variant).
 CORE_COLUMNS = [
-    ("1 at a time", "W1", "batch=1"),
-    ("16 at a time", "W1", "batch=16"),
-    ("1, messages encoded", "W2", "batch=1"),
-    ("16, encoded", "W2", "batch=16"),
-]
-SMALL_WRITES = "256 writes in flight, 16 bytes"
-# The columns of the host's table. Each is (title, result table, metric, how to choose the best).
-HOST_COLUMNS = [
-    ("one writer: median ms ↓", "one writer, 16 bytes", "p50", min),
-    ("256 callers: writes/s ↑", SMALL_WRITES, "rate", max),
-    ("256 callers: reads/s ↑", "256 reads in flight", "rate", max),
-    ("failover: median s ↓", "failover under writes", "failover", min),
+    ("one entry at a time", "W1", "batch=1"),
+    ("per entry, in batches of 16", "W1", "batch=16"),
+    ("one at a time, encoded", "W2", "batch=1"),
+    ("per entry in batches of 16, encoded", "W2", "batch=16"),
 ]
 # The peers that have a row with a batcher, and their names in README.
 BATCHERS = {"dragonboat": "dragonboat", "hashicorp": "hashicorp/raft"}
@@ -341,40 +355,54 @@ def every(run: Run) -> Iterator[tuple[str, str]]:
         yield name, "\n\n".join([*head, *body]) + "\n"
 
 
-def pair(figures: dict[str, float], ours: str, peers: list[str], best: Callable) -> str:
-    """Returns a cell with raftcore's figure and the peer's best one, the better of them in bold."""
-    if ours not in figures:
-        return MISSING
-    if not (theirs := [figures[name] for name in peers if name in figures]):
-        return f"{number(figures[ours])} / {MISSING}"
-    both = (figures[ours], best(theirs))
-    return " / ".join(f"**{number(one)}**" if one == best(both) else number(one) for one in both)
+class Column(NamedTuple):
+    """A column of a table in README."""
+
+    title: str
+    unit: str
+    figures: dict[str, float]
+    """The figure of each contender."""
+    best: Callable
+
+    def cells(self, rows: dict[str, list[str]]) -> list[str]:
+        """Returns the cells of one language. If it has several figures, the best is in bold."""
+        found = {
+            title: self.best(figures)
+            for title, names in rows.items()
+            if (figures := [self.figures[name] for name in names if name in self.figures])
+        }
+        texts = {title: f"{number(figure)} {self.unit}" for title, figure in found.items()}
+        if len(found) > 1:
+            winner = self.best(found, key=found.get)
+            texts[winner] = f"**{texts[winner]}**"
+        return [texts.get(title, MISSING) for title in rows]
 
 
-def pair_table(pairs: list[tuple], columns: dict[str, tuple[dict[str, float], Callable]]) -> str:
-    """`columns` has, by title, each contender's figure and the function that chooses the best."""
+def by_language(languages: dict[str, dict[str, list[str]]], columns: list[Column]) -> str:
     lines = [
-        [title, *(pair(figures, ours, peers, best) for figures, best in columns.values())]
-        for title, ours, peers in pairs
+        [language, *line]
+        for language, rows in languages.items()
+        for line in zip(rows, *(column.cells(rows) for column in columns), strict=True)
     ]
-    return grid(["raftcore / peer", *columns], lines)
+    return grid(["language", "library", *(column.title for column in columns)], lines)
 
 
 def short_core(rows: list[dict]) -> str:
     metrics = {workload.name: workload.metric for workload in WORKLOADS}
-    columns = {}
+    columns = []
     for title, workload, variant in CORE_COLUMNS:
         found = report.pick(rows, workload, variant, metrics[workload])
-        columns[title] = ({name: row["median"] for name, row in found.items()}, min)
-    return pair_table(CORE_PAIRS, columns)
+        figures = {name: row["median"] for name, row in found.items()}
+        columns.append(Column(title, "ns", figures, min))
+    return by_language(CORE_ROWS, columns)
 
 
 def short_host(tables: dict) -> str:
-    columns = {}
-    for title, section, metric, best in HOST_COLUMNS:
-        found = tables[section]
-        columns[title] = ({name: medians(rounds)[metric] for name, rounds in found.items()}, best)
-    return pair_table(HOST_PAIRS, columns)
+    columns = []
+    for title, unit, section, metric, best in HOST_COLUMNS:
+        figures = {name: medians(rounds)[metric] for name, rounds in tables[section].items()}
+        columns.append(Column(title, unit, figures, best))
+    return by_language(HOST_ROWS, columns)
 
 
 def batchers(tables: dict) -> str:
@@ -390,11 +418,11 @@ def batchers(tables: dict) -> str:
 def readme(run: Run) -> str:
     """The text between the benchmark markers in README.md."""
     parts = [
-        prose(README_CORE),
-        short_core(run["parts"]["core"]["results"]["rows"]),
         prose(README_HOST),
         short_host(run["parts"]["host"]["results"]["tables"]),
         batchers(run["parts"]["host"]["results"]["tables"]),
-        prose("{origin}", origin=origin(run)),
+        prose(README_CORE),
+        short_core(run["parts"]["core"]["results"]["rows"]),
+        prose("[All figures](docs/src/performance.md). {origin}", origin=origin(run)),
     ]
     return "\n\n".join(parts) + "\n"

@@ -202,32 +202,38 @@ class Pages(unittest.TestCase):
 
     def test_the_readme_names_the_other_libraries_and_matches_the_result_pages(self) -> None:
         texts = publish.texts(whole_run())
-        self.assertRegex(texts["README.md"], r"Rust / libraft.* \| \*\*4,000\*\* / 600 \|")
+        self.assertRegex(texts["README.md"], r"\| Rust \| raftcore.* \| 4,000 writes/s \|")
+        self.assertRegex(texts["README.md"], r"\| C \| libraft.* \| \*\*600 writes/s\*\* \|")
         self.assertIn("| raftcore | 4,000 |", texts["benches/RESULTS-host.md"])
 
     def test_the_readme_shows_the_best_variant_of_a_peer(self) -> None:
-        self.assertIn("| Rust / raft-rs 0.7 | **50** / 70 |", pages.readme(whole_run()))
+        readme = pages.readme(whole_run())
+        self.assertIn("| Rust | raftcore | **50 ns** |", readme)
+        self.assertIn("| Rust | raft-rs 0.7 | 70 ns |", readme)
 
     def test_the_readme_marks_a_peer_that_is_ahead(self) -> None:
         readme = pages.readme(whole_run())
-        self.assertIn("| Go / etcd's raft 3.6 | **300** / 400 |", readme)
-        self.assertIn("| Go / etcd's raft 3.7 | 300 / **200** |", readme)
-        self.assertRegex(readme, r"Go / hashicorp.* \| 1,000 / \*\*3,000\*\* \|")
+        self.assertRegex(readme, r"\| Go \| raftcore, through etcd's API \| 300 ns \|")
+        self.assertRegex(readme, r"\| Go \| raftcore.* \| 1,000 writes/s \|")
+        self.assertRegex(readme, r"\| Go \| hashicorp.* \| \*\*3,000 writes/s\*\* \|")
 
     def test_a_batcher_is_in_the_readmes_text_and_the_result_page_but_not_in_a_cell(self) -> None:
         texts = publish.texts(whole_run())
-        self.assertIn("writes/s: hashicorp/raft 9,000 ", " ".join(texts["README.md"].split()))
+        self.assertIn("writes/s: hashicorp/raft 9,000.", " ".join(texts["README.md"].split()))
         self.assertEqual(texts["README.md"].count("9,000"), 1)
         self.assertIn("| hashicorp, with a batcher | 9,000 |", texts["benches/RESULTS-host.md"])
 
     def test_the_readme_has_the_failover_of_the_language_in_each_row(self) -> None:
         readme = pages.readme(whole_run())
-        self.assertRegex(readme, r"Rust / libraft.* \| \*\*0.1\*\* / 2.9 \|\n")
-        self.assertRegex(readme, r"C / libraft.* 500 / \*\*600\*\* \| \*\*0.2\*\* / 2.9 \|\n")
+        self.assertRegex(readme, r"\| Rust \| raftcore.* \| 0.1 s \|\n")
+        self.assertRegex(readme, r"\| C \| raftcore.* 500 reads/s \| \*\*0.2 s\*\* \|\n")
+        self.assertRegex(readme, r"\| C \| libraft.* \| 2.9 s \|\n")
 
     def test_the_readme_compares_gos_messages_as_bytes_with_both_versions_of_etcd(self) -> None:
         readme = pages.readme(whole_run())
-        self.assertRegex(readme, r"as bytes / etcd's raft 3.6 .* \*\*100\*\* / 400 \|\n")
+        self.assertRegex(readme, r"\| Go \| raftcore, .* for bytes.* \*\*100 ns\*\* \|\n")
+        self.assertRegex(readme, r"\| Go \| etcd's raft 3.6 .* \| 400 ns \|\n")
+        self.assertRegex(readme, r"\| Go \| etcd's raft 3.7 .* \| 200 ns \|\n")
 
     def test_the_pages_name_the_versions_of_the_peers_that_are_built(self) -> None:
         for abouts, name, folder, module in (

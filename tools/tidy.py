@@ -438,8 +438,8 @@ def check_headline(readme, results):
     """Checks that the performance figures in README.md also appear in the benchmark's result
     pages."""
     tables = readme.partition("<!-- bench -->")[2].partition("<!-- end of bench -->")[0]
-    # A cell has one figure, or two with a slash between them.
-    figures = re.findall(r"(?<=[|/] )[\d.,]+(?= [|/])", tables.replace("*", ""))
+    # A cell has a figure and its unit.
+    figures = re.findall(r"\| ([\d.,]+) [a-z/]+(?= \|)", tables.replace("*", ""))
     if not figures:
         yield "README.md: no figures from the benchmark were found"
     for figure in figures:
