@@ -104,6 +104,7 @@ class StoreTest(ClusterTest):
 
     def hold_in_a_snapshot(self, id: int) -> tuple[Path, Process]:
         self.fill()
+        self.cluster[id].call("get anything")  # waits until the member has caught up
         hold = self.hold(id, "save")
         tool = self.tool("snapshot", f"store-{id}/log")
         self.wait_until_held(hold)
