@@ -212,8 +212,13 @@ class Pages(unittest.TestCase):
         self.assertIn("| Rust | raft-rs 0.7 | 70 ns |", readme)
 
     def test_the_readme_marks_a_peer_that_is_ahead(self) -> None:
-        readme = pages.readme(whole_run())
-        self.assertRegex(readme, r"\| Go \| raftcore, through etcd's API \| 300 ns \|")
+        run = whole_run()
+        core = run["parts"]["core"]["results"]
+        core["rows"] = [row for row in core["rows"] if row["contender"] != "raftcore-go-bytes"]
+        readme = pages.readme(run)
+        self.assertIn("| Go | raftcore, through etcd's API | 300 ns |", readme)
+        self.assertIn("| Go | etcd's raft 3.6 | 400 ns |", readme)
+        self.assertIn("| Go | etcd's raft 3.7 | **200 ns** |", readme)
         self.assertRegex(readme, r"\| Go \| raftcore.* \| 1,000 writes/s \|")
         self.assertRegex(readme, r"\| Go \| hashicorp.* \| \*\*3,000 writes/s\*\* \|")
 

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "counter.h"
 #include "lockstep.h"
 
 enum { HOSTS = 3, MAX_GROUPS = 1000 };
@@ -34,26 +35,6 @@ static void check(bool holds, const char *message) {
     if (holds) return;
     fprintf(stderr, "host-calls: %s\n", message);
     _exit(1);
-}
-
-static raftcore_status save(void *counter, raftcore_output *output) {
-    return raftcore_output_write(output, counter, sizeof(uint64_t), NULL);
-}
-
-static raftcore_status restore(void *counter, raftcore_input *input) {
-    size_t len;
-    return raftcore_input_read(input, counter, sizeof(uint64_t), &len, NULL);
-}
-
-static raftcore_status apply(void *counter, const raftcore_command *command, raftcore_output *out) {
-    (void)command;
-    ++*(uint64_t *)counter;
-    return save(counter, out);
-}
-
-static void query(void *counter, raftcore_slice question, raftcore_output *out) {
-    (void)question;
-    save(counter, out);
 }
 
 static void open_host(int at, const raftcore_address *members) {

@@ -13,6 +13,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "../c/counter.h"
+
 enum { MEMBERS = 3, MAX_BYTES = 65536 };
 enum phase { WARMING_UP, COUNTING, ENDING };
 
@@ -30,26 +32,6 @@ static void check(bool holds, const char *message) {
     if (holds) return;
     fprintf(stderr, "raftcore-c: %s\n", message);
     _exit(1);
-}
-
-static raftcore_status save(void *counter, raftcore_output *out) {
-    return raftcore_output_write(out, counter, sizeof(uint64_t), NULL);
-}
-
-static raftcore_status restore(void *counter, raftcore_input *input) {
-    size_t len;
-    return raftcore_input_read(input, counter, sizeof(uint64_t), &len, NULL);
-}
-
-static raftcore_status apply(void *counter, const raftcore_command *command, raftcore_output *out) {
-    (void)command;
-    ++*(uint64_t *)counter;
-    return save(counter, out);
-}
-
-static void query(void *counter, raftcore_slice question, raftcore_output *out) {
-    (void)question;
-    save(counter, out);
 }
 
 static double now(void) {

@@ -23,15 +23,13 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
 
-from built import IS_OPTIMISED, ROOT
+from built import INSTALLED, IS_OPTIMISED, ROOT
 from processes import PATIENCE_SECONDS, RETRYABLE, ClusterTest, Process, wait_until
 
 IS_SANITIZED = bool(os.environ.get("SANITIZE"))
-# The part `build` installs the library here.
-PREFIX = ROOT / "target/go/prefix"
 BUILD = ROOT / "target/store-rocksdb" / ("sanitized" if IS_SANITIZED else "plain")
 STORE = BUILD / "example/store"
-TOOL = PREFIX / "bin/raftcore"
+TOOL = INSTALLED / "bin/raftcore"
 FOUNDERS = (1, 2, 3)
 NOT_CLOSED = "the host is not closed yet"
 MIB = 1 << 20
@@ -44,7 +42,7 @@ def setUpModule() -> None:
 
     flags = "-g1 -fsanitize=address,undefined -fno-sanitize-recover=all" if IS_SANITIZED else ""
     source = Path(__file__).with_name("store-rocksdb")
-    options = [f"-DCMAKE_PREFIX_PATH={PREFIX}", f"-DCMAKE_CXX_FLAGS={flags}"]
+    options = [f"-DCMAKE_PREFIX_PATH={INSTALLED}", f"-DCMAKE_CXX_FLAGS={flags}"]
     run("cmake", "--log-level=WARNING", "-S", source, "-B", BUILD, *options)
     run("cmake", "--build", BUILD, "--parallel", 2)
 

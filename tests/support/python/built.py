@@ -12,6 +12,8 @@ IS_OPTIMISED = os.environ.setdefault("RAFTCORE_PROFILE", "dev") == "release"
 FOLDER = ROOT / "target" / ("release" if IS_OPTIMISED else "debug")
 LIBRARY = [str(FOLDER / "libraftcore.a"), "-lpthread", "-ldl", "-lm"]
 """The linker's arguments for the static C library."""
+INSTALLED = ROOT / "target/go/prefix"
+"""The prefix into which the part `build` installs the C library and the tool."""
 
 
 def rust_libraries(*names: str) -> list[str]:
