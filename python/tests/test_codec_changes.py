@@ -523,6 +523,27 @@ def test_decoding_adds_no_attribute_that_a_helper_assigns_only_sometimes(hook):
     assert vars(read_by(kind, value)) == {"row": 505}
 
 
+def test_an_attribute_of_a_helper_that_was_deleted_does_not_come_back():
+    namespace = {"__post_init__": lambda self: flag(self)}  # noqa: PLW0108
+    kind = dataclasses.make_dataclass("Seat", [("row", int)], namespace=namespace)
+    value = kind(5)
+    del value.is_large
+    assert vars(read_by(kind, value)) == {"row": 5}
+
+
+def test_a_property_that_a_helper_sets_is_not_taken_for_a_new_attribute():
+    namespace = {
+        "__post_init__": lambda self: flag(self),  # noqa: PLW0108
+        "is_large": property(lambda _: True, lambda *_: HOOK_RUNS.append("set")),
+    }
+    kind = dataclasses.make_dataclass("Seat", [("row", int)], namespace=namespace)
+    codec = MsgspecCodec(kind)
+    plain = codec.encode(kind(5))
+    HOOK_RUNS.clear()
+    assert (codec.decode(plain).row, HOOK_RUNS) == (5, [])
+    assert plain[4] == [["record", "Seat", {"row": 5}, {}, {}, []]]
+
+
 def test_a_struct_field_can_be_renamed_with_its_old_name():
     old = msgspec.defstruct("Order", [("amount", float), ("note", str, "")])
     fields = [("total", float, msgspec.field(name="amount"))]

@@ -52,8 +52,9 @@ def assigned_by(hook: Any, kind: type) -> set[str]:
 
 
 def assigned_by_helpers(hook: Any, kind: type) -> set[str]:
-    """Return the attributes that `hook` always assigns through global functions. Stored values do
-    not list these names, so one that is assigned only sometimes could not be told from a new one.
+    """Return the attributes that `hook` always assigns through global functions. The values of
+    0.1.4 do not list these names, so one that is assigned only sometimes could not be told from a
+    new one. A property is no attribute that a value could lack.
     """
     names: set[str] = set()
     methods: list[object] = [getattr(hook, "__wrapped__", hook)]
@@ -65,4 +66,4 @@ def assigned_by_helpers(hook: Any, kind: type) -> set[str]:
                 names |= bytecode.always_assigned(helper)
             called = [vars(base).get(name) for base in kind.__mro__ for name in attributes]
             methods += (it for it in called if type(it) is FunctionType and it not in methods)
-    return names
+    return {name for name in names if not isinstance(getattr(kind, name, None), property)}
