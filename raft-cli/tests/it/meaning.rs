@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::support::{Site, Text, wait_for};
+use crate::support::{GATE, Site, Text, wait_for};
 
 /// Long enough for a host to notice that the tool has ended, and to take a step that it should not.
 const A_WHILE: Duration = Duration::from_secs(2);
@@ -126,6 +126,16 @@ fn adding_ends_with_an_unknown_outcome_if_the_host_keeps_refusing() {
         site.expect(4, &replace).says(cause);
         assert!(began.elapsed() < Duration::from_secs(100));
     }
+}
+
+#[test]
+fn the_wait_for_an_added_learner_ends_although_it_lags() {
+    let mut site = Site::started(1);
+    site.start(2);
+    let _closed = GATE.lock();
+    site.write(1, 1, "wait at the gate");
+    let add = format!("members add 1 2 {} --learner --wait --timeout 20", site.address(2));
+    site.expect(0, &add).says("Host 2 is a learner in group 1.");
 }
 
 #[test]

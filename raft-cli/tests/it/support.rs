@@ -7,6 +7,7 @@ use std::io::{self, Read, Write};
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
@@ -16,6 +17,8 @@ use raftcore_host::{
 use serde_json::Value;
 
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
+/// While a test locks this, only host 1 gets past the command "wait at the gate".
+pub(crate) static GATE: Mutex<()> = Mutex::new(());
 
 /// A test state machine that appends each command to a byte string. The command "unknown" and
 /// commands that start with "fail" return an error. The command "host" appends the host's id.
@@ -33,6 +36,9 @@ impl StateMachine for Text {
         }
         if command.starts_with(b"fail") {
             return Err(ApplyError::Failed("on purpose \u{1b}[2J".to_owned()));
+        }
+        if command == b"wait at the gate" && self.host != 1 {
+            drop(GATE.lock());
         }
         let own = self.host.to_string();
         self.bytes.extend_from_slice(if command == b"host" { own.as_bytes() } else { command });

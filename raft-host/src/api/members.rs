@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::group::{Group, converting, number};
-use crate::engine::{CommandKind, OperationKind, check_host_id};
+use crate::engine::{Awaited, CommandKind, OperationKind, check_host_id};
 use crate::runtime::calls::Callback;
 use crate::runtime::pending::{Pending, blocking};
 use crate::types::address::{Address, parse_peer};
@@ -208,17 +208,15 @@ impl Group {
         self.start(kind, converting(callback, drop));
     }
 
-    /// Waits until the machine at `address` is the member on `host`, and has its role and the
-    /// state. Fails as soon as that machine refuses. With `is_patient`, a refused connection does
-    /// not count.
+    /// Waits until the machine at `address` is the member on `host`, and has what is `awaited`.
     pub(crate) fn wait_until_at(
         &self,
         host: u64,
         address: &str,
-        is_patient: bool,
+        awaited: Awaited,
         done: Callback<()>,
     ) {
-        let kind = OperationKind::WaitUntilAt { host, address: address.into(), is_patient };
+        let kind = OperationKind::WaitUntilAt { host, address: address.into(), awaited };
         self.start(kind, converting(done, drop));
     }
 
@@ -279,15 +277,14 @@ impl Group {
         }
         let add =
             Step::Add(if both.all(|it| it.never_votes) { Role::Learner } else { Role::Voter });
-        let wait = |is_patient| Step::Wait { is_patient };
         Ok(match self.addresses().into_iter().find(|(host, _)| *host == old && old != new) {
             // The old host may still be running at the address.
             Some((_, known)) if Address::are_same(&known, address) => {
-                vec![Step::Remove, add, wait(true)]
+                vec![Step::Remove, add, Step::Wait(Awaited::RoleDespiteRefusals)]
             }
-            Some(_) => vec![add, wait(false), Step::Remove],
+            Some(_) => vec![add, Step::Wait(Awaited::RoleAndState), Step::Remove],
             // Either the new host has the same id as `old`, or an earlier call has removed `old`.
-            None => vec![add, wait(false)],
+            None => vec![add, Step::Wait(Awaited::Role)],
         })
     }
 }
@@ -306,7 +303,7 @@ enum Role {
 #[derive(Clone, Copy)]
 enum Step {
     Add(Role),
-    Wait { is_patient: bool },
+    Wait(Awaited),
     Remove,
 }
 
@@ -332,7 +329,7 @@ impl Replacement {
         let next: Callback<()> = Box::new(|answer| self.on_step(answer));
         match step {
             Step::Add(role) => group.add(new, &address, role, Box::new(|it| next(it.map(drop)))),
-            Step::Wait { is_patient } => group.wait_until_at(new, &address, is_patient, next),
+            Step::Wait(awaited) => group.wait_until_at(new, &address, awaited, next),
             Step::Remove => group.remove_member_with(old, next),
         }
     }
@@ -343,7 +340,7 @@ impl Replacement {
                 if let Some(tool) = &self.group.tool {
                     let (host, done) = match self.steps[self.done] {
                         Step::Add(_) => (self.new, "was added"),
-                        Step::Wait { .. } => (self.new, "has its role"),
+                        Step::Wait(_) => (self.new, "has its role"),
                         Step::Remove => (self.old, "was removed"),
                     };
                     lock(&tool.steps).push(format!("Group {}: host {host} {done}.", self.group.id));

@@ -9,7 +9,7 @@ use std::time::Duration;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use crate::api::group::Group;
-use crate::engine::OperationKind;
+use crate::engine::{Awaited, OperationKind};
 use crate::runtime::Link;
 use crate::runtime::calls::{Callback, for_pending};
 use crate::runtime::control::{Socket, status};
@@ -98,7 +98,7 @@ fn start(call: &Call, group: &Group, socket: &Arc<Socket>, done: Callback) {
             group.wait_until_voter_with(*host, nothing(done));
         }
         Call::WaitUntilAt(host, address) => {
-            group.wait_until_at(*host, address.trim(), false, nothing(done));
+            group.wait_until_at(*host, address.trim(), Awaited::Role, nothing(done));
         }
         Call::RemoveMember(host) => group.remove_member_with(*host, nothing(done)),
         Call::ReplaceMember(old, new, address) => {

@@ -171,7 +171,7 @@ pub enum OperationKind {
     WaitUntilAt {
         host: u64,
         address: String,
-        is_patient: bool,
+        awaited: Awaited,
     },
     WaitUntilSafeToStop,
     HandOver,
@@ -190,6 +190,18 @@ pub enum OperationKind {
     OpenSnapshot(BackupSlot),
     /// Verify the stored snapshot, because a backup could not read it.
     CheckSnapshot,
+}
+
+/// What `OperationKind::WaitUntilAt` waits for.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Awaited {
+    /// The host has its role. A refusal at its address ends the wait.
+    Role,
+    /// The host has its role. Until then, the host that it replaces may refuse at its address.
+    RoleDespiteRefusals,
+    /// Like `Role`, but a learner must have the state too. A voter always has it.
+    RoleAndState,
 }
 
 impl std::fmt::Debug for Operation {

@@ -11,7 +11,7 @@ use crate::engine::backups::source::{BackupSlot, Source};
 use crate::engine::commands::Calls;
 use crate::engine::commands::proposals::Proposal;
 use crate::engine::context::Context;
-use crate::engine::environment::{Ask, Environment, Operation, OperationKind, Request};
+use crate::engine::environment::{Ask, Awaited, Environment, Operation, OperationKind, Request};
 use crate::engine::formats::command::{self, Kind, RequestHeader};
 use crate::engine::formats::records::HOST_GROUP;
 use crate::engine::group::{Group, Running};
@@ -127,8 +127,8 @@ impl Engine {
             OperationKind::WatchLeadership(term) => self.wait(call, Until::LeadershipChanges(term)),
             OperationKind::Resign { term, has_failed } => self.resign(call, term, has_failed),
             OperationKind::WaitUntilVoter(host) => self.wait(call, Until::Votes(HostId(host))),
-            OperationKind::WaitUntilAt { host, address, is_patient } => {
-                self.wait_until_at(call, HostId(host), &address, is_patient)
+            OperationKind::WaitUntilAt { host, address, awaited } => {
+                self.wait_until_at(call, HostId(host), &address, awaited)
             }
             OperationKind::HandOver => self.wait(call, Until::AnotherLeads),
             OperationKind::WaitUntilSafeToStop => {
@@ -266,7 +266,7 @@ impl Engine {
         call: Call,
         host: HostId,
         address: &str,
-        is_patient: bool,
+        awaited: Awaited,
     ) -> Result<(), Error> {
         let context = &mut self.context;
         let mut at = None;
@@ -275,7 +275,7 @@ impl Engine {
             context.have_members_changed = true;
         }
         let wanted = Confirmation { applied: Index::ZERO, asked: context.now() };
-        self.wait(call, Until::HasRole { host, at, is_patient, wanted })
+        self.wait(call, Until::HasRole { host, at, awaited, wanted })
     }
 
     fn wait(

@@ -8,6 +8,7 @@ use raftcore::Index;
 use super::invitations::cure_for_lost;
 use super::replies::{Confirmation, Replies};
 use super::view::GroupView;
+use crate::engine::environment::Awaited;
 use crate::engine::formats::Version;
 use crate::engine::ids::{Caller, HostId, MemberId};
 use crate::engine::peers::Peers;
@@ -36,13 +37,12 @@ pub(crate) enum Until {
     Leads(HostId),
     Votes(HostId),
     /// Waits until the host has the role that it was added with, and the machine at the listed
-    /// address is that member. `at` is `None` for this host. A patient call goes on waiting while
-    /// the address refuses connections. A learner must give the confirmation `wanted`, because it
-    /// is a member before it has the state.
+    /// address is that member. `at` is `None` for this host. The confirmation `wanted` shows that
+    /// a learner has the state.
     HasRole {
         host: HostId,
         at: Option<Listing>,
-        is_patient: bool,
+        awaited: Awaited,
         wanted: Confirmation,
     },
     /// Waits until the removal of the given member is final, that is, until the member table stops
@@ -93,7 +93,7 @@ impl Wait {
             Until::Saved(index) => (snapshots.has_intact(index) && facts.is_synced)
                 .then(|| number_answer(snapshots.last_command.unwrap_or(state.commands))),
             Until::Votes(host) => self.votes(host, facts),
-            Until::HasRole { host, ref at, is_patient, wanted } => {
+            Until::HasRole { host, ref at, awaited, wanted } => {
                 // Only a refusal is `NotAccepted`. The tool repeats the call then, as it may pass.
                 let failed = |reason| Some(Err(Error::unknown(reason)));
                 let Some(view) = group.staying(host) else {
@@ -101,7 +101,7 @@ impl Wait {
                 };
                 if let Some(address) = at.as_ref().and_then(|at| at.1.as_ref()) {
                     let folder = match facts.directory.who_is_at(host, address)? {
-                        Err(_) if is_patient => return None,
+                        Err(_) if awaited == Awaited::RoleDespiteRefusals => return None,
                         Err(refusal) => {
                             let reason = format!("at {address}: {refusal}");
                             return Some(Err(Error::not_accepted(reason)));
@@ -124,7 +124,8 @@ impl Wait {
                         true => view.health.is_ready(),
                         false => facts.confirmations.confirms(view.route, wanted, facts.directory),
                     };
-                    return done(has_state && view.member.is_in(&group.applied.configuration));
+                    let is_member = view.member.is_in(&group.applied.configuration);
+                    return done(is_member && (has_state || awaited != Awaited::RoleAndState));
                 }
                 self.votes(host, facts)
             }
