@@ -44,10 +44,12 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
     }
     let host = arguments.value("id");
     let members = arguments.values("member");
+    let old_members: Vec<(u64, Hosts)> = inputs.iter().filter_map(Input::members).collect();
     if chosen.is_empty() {
-        check_old_members(&inputs)?;
+        check_old_members(&old_members)?;
     }
     check_restored_members(host, &members).map_err(|error| Failure::usage(error.reason))?;
+    warn_of_other_hosts_groups(&old_members, host, &members);
     let folder = arguments.folder();
     check_unused(&folder)?;
     // Check only regular files in advance, because a pipe can be read only once. That is safe,
@@ -89,10 +91,10 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
 
 /// Fails if the groups had different members, and lists those. A group that its restored host does
 /// not open is founded again on the other hosts, empty, so the operator must choose.
-fn check_old_members(inputs: &[Input]) -> Result<()> {
-    let mut kinds: BTreeMap<Hosts, Vec<u64>> = BTreeMap::new();
-    for (group, hosts) in inputs.iter().filter_map(Input::members) {
-        kinds.entry(hosts).or_default().push(group);
+fn check_old_members(old: &[(u64, Hosts)]) -> Result<()> {
+    let mut kinds: BTreeMap<&Hosts, Vec<u64>> = BTreeMap::new();
+    for (group, hosts) in old {
+        kinds.entry(hosts).or_default().push(*group);
     }
     if kinds.len() <= 1 {
         return Ok(());
@@ -109,6 +111,21 @@ fn check_old_members(inputs: &[Input]) -> Result<()> {
         "the groups had different members: choose with --group those that this host opens. Naming \
          all groups restores them all here. Restore each group on only one host",
     ))
+}
+
+/// Warns of the groups that ran on other hosts of the new cluster, but not on the restored `host`.
+fn warn_of_other_hosts_groups(old: &[(u64, Hosts)], host: u64, new: &[(u64, String)]) {
+    let is_elsewhere = |hosts: &Hosts| {
+        !hosts.contains_key(&host) && new.iter().any(|(other, _)| hosts.contains_key(other))
+    };
+    let groups: Vec<u64> = old.iter().filter(|it| is_elsewhere(&it.1)).map(|it| it.0).collect();
+    if !groups.is_empty() {
+        tell(&format!(
+            "Warning: host {host} was no member of {}. A restored group that this host's program \
+             does not open is founded again, empty.",
+            named("group", &groups)
+        ));
+    }
 }
 
 fn open(from: &Path, chosen: &[u64]) -> Result<Vec<Input>> {

@@ -207,6 +207,8 @@ fn restore_lists_different_old_members_and_advises_no_second_restore() {
     site.until("members remove 2 1 -g 2 --yes");
     site.until("backup 2 --to without-1 -g 2");
     let moved = site.expect(0, &format!("restore other --from without-1 {new} --yes"));
+    moved.says("Warning: host 1 was no member of group 2.");
+    assert!(!restored.errors.contains("Warning"));
     for ran in [refused, restored, moved] {
         let text = ran.text() + &ran.errors;
         assert!(!text.contains("raftcore restore") && !text.contains("delete"), "{text}");
