@@ -100,9 +100,8 @@ func (e *CodeError) Error() string { return "raft: " + e.Text }
 func (e *CodeError) Unwrap() error { return e.is }
 
 // withCause attaches the error of the application's own storage to the failure that it has caused.
-func withCause(err error, storage *capi.Storage) error {
+func withCause(err, cause error) error {
 	e, ok := err.(*CodeError)
-	cause := storage.LastFailure()
 	switch {
 	case !ok || cause == nil:
 	case e.Code == capi.StatusStorage:

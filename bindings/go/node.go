@@ -208,7 +208,8 @@ func (l *loop) serve() error {
 		}
 		if state.Faulted {
 			// The state does not have the cause, but the error of each call does.
-			return cmp.Or(withCause(translate(l.raw.node.Tick()), l.raw.storage), ErrFaulted)
+			err := translate(l.raw.node.Tick())
+			return cmp.Or(withCause(err, l.raw.node.LastStorageFailure()), ErrFaulted)
 		}
 		if state.Leader != l.leader {
 			l.watchLeader(&state)
@@ -248,7 +249,7 @@ func (l *loop) withRetries(call func() error) error {
 	if err == nil {
 		l.warn(translate(last))
 	}
-	return withCause(translate(err), l.raw.storage)
+	return withCause(translate(err), l.raw.node.LastStorageFailure())
 }
 
 // warn logs an error that leaves the node able to work and that no caller receives, unless it

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/raftcore/raftcore/bindings/go/internal/capi"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -256,6 +257,30 @@ func TestStatusDoesNotHangWhenTheStorageIsBroken(t *testing.T) {
 	_ = n.Propose(short, []byte("x"))
 	// Status must return, whether or not the node has used the broken storage.
 	_ = n.Status()
+}
+
+func TestAClosedNodeIsFreedAlthoughItsOwnStorageRefersToIt(t *testing.T) {
+	type group struct {
+		*MemoryStorage
+		node *RawNode
+	}
+	closed := func() weak.Pointer[group] {
+		g := &group{MemoryStorage: NewMemoryStorage()}
+		node, err := NewRawNode(testConfig(1, g))
+		must(t, err)
+		g.node = node
+		node.Close()
+		return weak.Make(g)
+	}()
+	for deadline := time.Now().Add(time.Minute); closed.Value() != nil; {
+		if time.Now().After(deadline) {
+			t.Fatal("the storage is still reachable")
+		}
+		// The library frees a collected storage in one of its later calls.
+		NewMemoryStorage()
+		runtime.GC()
+		time.Sleep(5 * time.Millisecond)
+	}
 }
 
 func TestNodesLeakNoGoroutinesOrCObjects(t *testing.T) {

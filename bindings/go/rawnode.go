@@ -23,12 +23,11 @@ import (
 // does nothing in that case, and Err returns the error. The methods may be called from any
 // goroutine; a lock serializes them.
 type RawNode struct {
-	id      uint64
-	node    *capi.Node
-	storage *capi.Storage
-	logger  Logger
-	async   bool
-	limits  limits
+	id     uint64
+	node   *capi.Node
+	logger Logger
+	async  bool
+	limits limits
 	// memory is set only if the node's storage is a MemoryStorage. durable is set only if it is a
 	// DurableStorage.
 	memory  *MemoryStorage
@@ -66,11 +65,10 @@ func NewRawNode(config *Config) (*RawNode, error) {
 	}
 	node, err := capi.NewNode(config.toLibrary(), storage, logTo(config.Logger), level)
 	if err != nil {
-		return nil, cannotStart(withCause(translateStored(err), storage))
+		return nil, cannotStart(withCause(translateStored(err), storage.LastFailure()))
 	}
 	rn := &RawNode{
-		id: config.ID, node: node, storage: storage, logger: config.Logger,
-		async:  config.AsyncStorageWrites,
+		id: config.ID, node: node, logger: config.Logger, async: config.AsyncStorageWrites,
 		limits: limits{messages: config.MaxInflightMsgs, bytes: config.MaxInflightBytes},
 	}
 	rn.memory, _ = config.Storage.(*MemoryStorage)

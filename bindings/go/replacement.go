@@ -35,7 +35,7 @@ func (rn *RawNode) cannotContinue(err error) {
 
 // translate converts an error from the C library's node to this package's error type.
 func (rn *RawNode) translate(err error) error {
-	err = withCause(translate(err), rn.storage)
+	err = withCause(translate(err), rn.node.LastStorageFailure())
 	if !isReplacement || err == nil {
 		return err
 	}

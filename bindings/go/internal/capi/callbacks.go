@@ -30,6 +30,16 @@ type callbacks struct {
 	failure atomic.Pointer[error]
 }
 
+// lastFailure returns the error of the last callback, or nil. c may be nil.
+func (c *callbacks) lastFailure() error {
+	if c != nil {
+		if err := c.failure.Load(); err != nil {
+			return *err
+		}
+	}
+	return nil
+}
+
 // callbackThread holds the id of the OS thread that is running a callback into Go, or zero. A
 // callback's goroutine is locked to its thread, so any call from that thread comes from inside the
 // callback.

@@ -43,6 +43,9 @@ type Node struct {
 	// inside a callback returns an error, because it would otherwise deadlock on mu.
 	inside  *callbackThread
 	cleanup runtime.Cleanup
+	// Set if the storage is implemented in Go. The node must not hold the Storage itself: C keeps
+	// the application's storage alive until the Storage is collected, and that may hold the node.
+	callbacks *callbacks
 	// Whether storage writes are asynchronous.
 	async   bool
 	entries entryIndex
@@ -89,7 +92,7 @@ func NewNode(config Config, storage *Storage, logger LogFunc, level int32) (*Nod
 		return nil, err
 	}
 	node := &Node{ref: ref, box: box, inside: storage.inside, async: config.AsyncWrites,
-		durable: storage.durable}
+		durable: storage.durable, callbacks: storage.callbacks}
 	node.entries.stable = storage.kept
 	if node.inside == nil {
 		node.inside = new(callbackThread)

@@ -63,14 +63,10 @@ func NewCallbacks(storage raft.Storage) (*Storage, error) {
 }
 
 // LastFailure returns the error of the last call of a storage that is written in Go, or nil.
-func (s *Storage) LastFailure() error {
-	if s.callbacks != nil {
-		if err := s.callbacks.failure.Load(); err != nil {
-			return *err
-		}
-	}
-	return nil
-}
+func (s *Storage) LastFailure() error { return s.callbacks.lastFailure() }
+
+// LastStorageFailure returns the LastFailure of the node's storage.
+func (n *Node) LastStorageFailure() error { return n.callbacks.lastFailure() }
 
 func ownStorage(pointer *C.raftcore_storage, inside *callbackThread) *Storage {
 	return &Storage{inside: inside, owned: own(pointer,
