@@ -368,6 +368,7 @@ impl<S: Storage> Node<S> {
         if self.is_overtaken(change) {
             return self.call(|raft| Ok(raft.overtaken_conf_change()));
         }
+        self.forget_overtaken();
         self.call(|raft| Ok(raft.apply_conf_change(change, None)))
     }
 

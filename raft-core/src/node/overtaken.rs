@@ -30,6 +30,16 @@ impl<S: Storage> Node<S> {
         let latest = unapplied.rfind(|(_, logged)| may_be_made_from(change, logged));
         latest.is_some_and(|(index, _)| *index <= self.raft.core.restored)
     }
+
+    /// Called when a change is applied. If that was an overtaken one after all, the overtaken ones
+    /// that follow may undo it, so they must be applied too. Otherwise none follows.
+    pub(super) fn forget_overtaken(&mut self) {
+        for (_, changes) in &mut self.awaited_responses {
+            if changes.last().is_some_and(|(index, _)| *index <= self.raft.core.restored) {
+                *changes = Changes::default();
+            }
+        }
+    }
 }
 
 /// An application may leave out the context, and vetoes a step by setting its node id to zero.

@@ -623,3 +623,13 @@ fn a_decoded_change_is_applied_unless_only_an_overtaken_entry_has_it() {
     answered.run_apply();
     assert!(!is_skipped(&mut answered, "r2"));
 }
+
+#[test]
+fn an_overtaken_change_that_was_applied_is_undone_by_the_next_one() {
+    let mut node = overtaken(&["v5", "r5"], &["v5"]);
+    // The application vetoes the last change, because that node was removed before.
+    for text in ["v5", "r5", "v0"] {
+        node.apply_conf_change(&change_v2(Transition::Auto, text)).unwrap();
+    }
+    assert_eq!(node.members(), "voters=(1 2 3 4)");
+}
