@@ -12,7 +12,7 @@ import time
 from collections import deque, namedtuple
 from datetime import UTC, datetime
 from decimal import Decimal
-from functools import partial, wraps
+from functools import cached_property, partial, wraps
 from typing import Annotated, Generic, Literal, TypeVar
 from uuid import uuid4
 
@@ -542,6 +542,32 @@ def test_a_property_that_a_helper_sets_is_not_taken_for_a_new_attribute():
     HOOK_RUNS.clear()
     assert (codec.decode(plain).row, HOOK_RUNS) == (5, [])
     assert plain[4] == [["record", "Seat", {"row": 5}, {}, {}, []]]
+
+
+def clear_total(cart):
+    cart.total = 0
+
+
+@dataclasses.dataclass
+class Cart:
+    prices: list[int]
+
+    def __post_init__(self):
+        clear_total(self)
+
+    @cached_property
+    def total(self):
+        return sum(self.prices)
+
+
+def test_a_cache_that_a_helper_fills_is_computed_again_after_decoding():
+    codec, cart = MsgspecCodec(Cart), Cart([])
+    cart.prices.append(12)
+    del cart.total
+    plain = codec.encode(cart)
+    # 0.1.4 has stored the same, so its values decode correctly too.
+    assert plain[4][0] == ["record", "Cart", {"prices": [1]}, {}, {}, []]
+    assert codec.decode(plain).total == 12
 
 
 def test_a_struct_field_can_be_renamed_with_its_old_name():

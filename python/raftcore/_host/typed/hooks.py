@@ -8,7 +8,7 @@ hook each time would repeat its checks, so this module looks up which attributes
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
-from types import FunctionType
+from types import FunctionType, MemberDescriptorType
 from typing import Any
 
 from .. import bytecode
@@ -54,7 +54,7 @@ def assigned_by(hook: Any, kind: type) -> set[str]:
 def assigned_by_helpers(hook: Any, kind: type) -> set[str]:
     """Return the attributes that `hook` always assigns through global functions. The values of
     0.1.4 do not list these names, so one that is assigned only sometimes could not be told from a
-    new one. A property is no attribute that a value could lack.
+    new one. No value lacks what its class provides, such as a property, a cache or a default.
     """
     names: set[str] = set()
     methods: list[object] = [getattr(hook, "__wrapped__", hook)]
@@ -66,4 +66,5 @@ def assigned_by_helpers(hook: Any, kind: type) -> set[str]:
                 names |= bytecode.always_assigned(helper)
             called = [vars(base).get(name) for base in kind.__mro__ for name in attributes]
             methods += (it for it in called if type(it) is FunctionType and it not in methods)
-    return {name for name in names if not isinstance(getattr(kind, name, None), property)}
+    provided = (it for base in kind.__mro__ for it in vars(base).items())
+    return names - {name for name, it in provided if not isinstance(it, MemberDescriptorType)}
