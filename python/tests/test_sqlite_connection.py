@@ -142,6 +142,12 @@ def test_a_kept_cursor_blocks_nothing_and_can_execute_again(group):
     assert query(group, "SELECT * FROM t") == []
 
 
+def test_the_cursor_of_execute_keeps_its_description_after_the_next_command(group):
+    group.read(lambda it: setattr(it, "kept", it.db.execute("SELECT n FROM t")))
+    group.propose(sql("DROP TABLE child"))
+    assert group.read(lambda it: [column[0] for column in it.kept.description]) == ["n"]
+
+
 def test_every_cursor_explains_a_refusal(group):
     with pytest.raises(sqlite3.DatabaseError, match="belong to raftcore"):
         group.read(lambda machine: machine.db.cursor().execute("SELECT * FROM raft_mark"))

@@ -110,6 +110,19 @@ def test_a_migration_that_fails_on_the_rows_is_not_proposed(tmp_path, scripts, r
         assert group.upgrade() == 1 + len(scripts)
 
 
+def test_the_trial_does_not_call_a_function_that_may_keep_state(tmp_path, caplog):
+    class Numbering(with_scripts(FAMILY, "UPDATE parent SET name = next_number()")):
+        def __init__(self, path):
+            super().__init__(path)
+            self.db.create_function("next_number", 0, iter(range(9)).__next__)
+
+    with started(tmp_path, Numbering) as group:
+        group.propose(ROWS)
+        assert group.upgrade() == 2
+        assert query(group, "SELECT name FROM parent") == [(0,), (1,)]
+    assert "trial ends at next_number()" in caplog.text
+
+
 @pytest.mark.parametrize(
     "script",
     [
@@ -219,7 +232,9 @@ def test_the_timeout_does_not_cut_off_a_trial(tmp_path):
         def __init__(self, path):
             super().__init__(path)
             pauses = [0, 4]
-            self.db.create_function("pause", 0, lambda: time.sleep(pauses.pop()))
+            self.db.create_function(
+                "pause", 0, lambda: time.sleep(pauses.pop()), deterministic=True
+            )
 
     with started(tmp_path, Slow) as group:
         group.propose(ROWS)

@@ -49,7 +49,8 @@ class GuardedConnection(CursorOwner):
         self.set_authorizer(self._authorize)
 
     def create_function(self, name: str, narg: int, func: Any, **options: Any) -> None:
-        super().create_function(name, narg, self._functions.watched(func), **options)
+        watched = self._functions.watched(name, func, is_pure=options.get("deterministic", False))
+        super().create_function(name, narg, watched, **options)
 
     def backup(self, target: sqlite3.Connection, **options: Any) -> None:
         # `sqlite3` would wait forever for the end of the transaction.

@@ -84,6 +84,15 @@ class GuardedCursor(sqlite3.Cursor):
             super().execute("")
 
 
+class _OneOffCursor(GuardedCursor):
+    """The cursor that the connection makes for one statement."""
+
+    def _raftcore_end(self) -> None:
+        """Close the cursor, which keeps its `description` and `rowcount`."""
+        self._raftcore_is_ended = True
+        self.close()
+
+
 class CursorOwner(sqlite3.Connection):
     """A connection whose cursors are all GuardedCursors."""
 
@@ -98,13 +107,13 @@ class CursorOwner(sqlite3.Connection):
         return super().cursor(_guarded(factory))
 
     def execute(self, sql: str, parameters: Any = (), /) -> sqlite3.Cursor:
-        return super().cursor(GuardedCursor).execute(sql, parameters)
+        return super().cursor(_OneOffCursor).execute(sql, parameters)
 
     def executemany(self, sql: str, parameters: Any, /) -> sqlite3.Cursor:
-        return super().cursor(GuardedCursor).executemany(sql, parameters)
+        return super().cursor(_OneOffCursor).executemany(sql, parameters)
 
     def executescript(self, script: str, /) -> sqlite3.Cursor:
-        return super().cursor(GuardedCursor).executescript(script)
+        return super().cursor(_OneOffCursor).executescript(script)
 
     def close(self) -> None:
         """Close the connection, after a statement that another thread is running."""

@@ -48,6 +48,9 @@ class Functions:
         self.time_of_read: str | None = None
         # Why a function has raised. `sqlite3` discards the exception.
         self.failure: str | None = None
+        # Whether an upgrade is being tried, and the application's function that has ended the trial.
+        self.is_trial = False
+        self.untried: str | None = None
         # The replacements hide SQLite's own functions, so they call those on a second connection.
         self._plain = sqlite3.connect(":memory:", check_same_thread=False)
 
@@ -66,10 +69,14 @@ class Functions:
         create("random", 0, self._random)
         create("randomblob", 1, self._randomblob)
 
-    def watched(self, function: Callable[..., Any]) -> Callable[..., Any]:
+    def watched(self, name: str, function: Any, *, is_pure: bool) -> Callable[..., Any]:
         """Wrap an application's function, to tell its exceptions from unsupported values."""
 
         def call(*arguments: Any) -> Any:
+            # A rollback would not undo what the function remembers, so this member would diverge.
+            if self.is_trial and not is_pure:
+                self.untried = name
+                raise ValueError(name)
             try:
                 return function(*arguments)
             except BaseException as error:

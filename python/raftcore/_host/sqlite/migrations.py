@@ -90,12 +90,21 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
         log_warning("the upgrade makes no trial, because SQLite's statistics have changed")
         return
     had_second_rules = db._has_second_rules
+    db._functions.is_trial, db._functions.untried = True, None
     try:
         db._abandon()
         db._begin(has_foreign_keys=False)
         for number in range(done + 1, len(scripts) + 1):
             _try(db, number, scripts[number - 1])
+    except sqlite3.Error:
+        if db._functions.untried is None:
+            raise
+        log_warning(
+            f"the upgrade's trial ends at {db._functions.untried}(), which may keep state: if it "
+            "does not, create it with `deterministic=True`"
+        )
     finally:
+        db._functions.is_trial = False
         db._abandon()
         db._use_rules(are_second=had_second_rules)
         db._reload_schema()
