@@ -173,7 +173,7 @@ class Node:
     `wait_for_leader` is allowed if a leader is known. With your own `Storage`, a callback and
     `persist` never overlap, so a long callback also delays messages.
 
-    A node reports that it leads only when it has replayed its stored log.
+    With `apply`, a node reports that it leads only when it has replayed its stored log.
 
     `recover_lost_quorum` makes this node the only member of its group when it starts, after the
     quorum was lost permanently: see `RawNode.recover_lost_quorum`.
@@ -276,7 +276,7 @@ class Node:
         status = self._raw.status()
         self._compactor.start(snapshot, status.applied)
         self._replay_until = status.commit
-        self._stored_until = status.last_index
+        self._stored_until = None if self._callbacks.apply is None else status.last_index
         self._pacing = Pacing(status.commit)
         await self._applier.start(snapshot)
         self._on_progress()

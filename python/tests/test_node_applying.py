@@ -343,6 +343,19 @@ async def test_callbacks_never_overlap_the_calls_of_an_own_storage():
 
 
 @run
+async def test_a_node_without_apply_says_that_it_leads_with_the_ready_that_says_so():
+    # After a crash, the last stored entry is not known to be committed.
+    entries, state = [raft.Entry(1, 1, b"stored")], raft.HardState(1, 1, 0)
+    storage = raft.MemoryStorage(voters=[1], hard_state=state, entries=entries)
+    async with aio.Node(raft.Config(id=1), storage=storage, tick_seconds=TICK) as node:
+        async for ready in node:
+            storage.persist(ready)
+            if ready.soft_state is not None and ready.soft_state.role is raft.Role.LEADER:
+                break
+        assert (node.is_leader, node.leader) == (True, 1)
+
+
+@run
 async def test_steady_writes_to_an_own_storage_let_many_entries_be_applied_between_them():
     database = SharedDatabase()
     async with database.node(tick_seconds=1) as node:
