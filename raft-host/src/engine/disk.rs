@@ -74,7 +74,7 @@ impl Disk {
     ) -> Result<(Self, Stored), Failure> {
         let host = HostId(options.id);
         let (records, _) = open_group(&folder, HOST_GROUP)?;
-        let HostRecords { owner, own, refusal, unnamed_at, was_name_refused, others } =
+        let HostRecords { owner, own, refusal, unnamed_at, refused_name, allowed_name, others } =
             HostRecords::read(&records)?;
         let id = FolderId(folder.identity());
         let mut identities = BTreeMap::new();
@@ -105,15 +105,18 @@ impl Disk {
         let given = given.map(|(_, address)| address.as_str()).chain([address]);
         let mut addresses: Vec<&str> = given.filter(|it| !it.is_empty()).collect();
         let has_moved = addresses.iter().all(|given| unnamed_at.iter().all(|old| old != given));
-        if options.cluster.is_some() && has_moved && !unnamed_at.is_empty() && !others.is_empty() {
-            HostRecords::write_name_refused(&records)?;
-            folder.sync()?;
-            return Err(Failure::NamedCopy);
-        }
-        // An operator who moves the host without a name after that refusal says that this is no
-        // copy. The next start may then have the name, even if the addresses change at each start.
-        if options.cluster.is_some() || was_name_refused && has_moved {
+        if let Some(name) = &options.cluster {
+            let looks_like_copy = has_moved && !unnamed_at.is_empty() && !others.is_empty();
+            if looks_like_copy && allowed_name.as_ref() != Some(name) {
+                HostRecords::write_refused_name(&records, name)?;
+                folder.sync()?;
+                return Err(Failure::NamedCopy);
+            }
             addresses.clear();
+        } else if let Some(name) = refused_name.filter(|_| has_moved) {
+            // An operator who moves the host without a name after that refusal says that this is no
+            // copy. It may then get that name, even if its addresses change at each start.
+            HostRecords::write_allowed_name(&records, &name)?;
         }
         if unnamed_at != addresses {
             HostRecords::write_unnamed_at(&records, &addresses)?;

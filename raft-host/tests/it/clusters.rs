@@ -135,6 +135,8 @@ fn a_host_whose_address_changes_at_each_start_gets_its_name_as_the_error_advises
         assert!(refusal.reason.contains("once without the name, and then with it"), "{refusal}");
     }
     start(None).unwrap();
+    // The cure holds only for the name that was refused.
+    assert!(start(Some("copy")).is_err());
     start(Some("named")).unwrap();
 }
 

@@ -20,7 +20,8 @@ const OWN_INCARNATION: u64 = 0;
 const OWN_ID: u64 = 1 << 63;
 const REFUSAL: u64 = OWN_ID + 1;
 const UNNAMED_AT: u64 = OWN_ID + 2;
-const NAME_REFUSED: u64 = OWN_ID + 3;
+const REFUSED_NAME: u64 = OWN_ID + 3;
+const ALLOWED_NAME: u64 = OWN_ID + 4;
 pub(super) const UNFINISHED_RECOVERY: u64 = OWN_ID + 20;
 pub(super) const LAST_RECOVERY: u64 = OWN_ID + 21;
 
@@ -84,8 +85,10 @@ pub(crate) struct HostRecords {
     pub(crate) refusal: Option<String>,
     /// The addresses in the options at the last start, if the cluster had no name then.
     pub(crate) unnamed_at: Vec<String>,
-    /// Whether a start was refused because it had a first name and only new addresses.
-    pub(crate) was_name_refused: bool,
+    /// The first cluster name of the last start that was refused because it had only new addresses.
+    pub(crate) refused_name: Option<String>,
+    /// A first cluster name that is accepted even with only new addresses.
+    pub(crate) allowed_name: Option<String>,
     /// For each other host: the latest known `Incarnation` (run of its process) on each data folder
     /// that the host has used. The most recently seen incarnation comes first.
     pub(crate) others: BTreeMap<HostId, Vec<Incarnation>>,
@@ -101,7 +104,8 @@ impl HostRecords {
                 OWN_ID => records.owner = from.u64().map(HostId),
                 REFUSAL => records.refusal = from.text(),
                 UNNAMED_AT => records.unnamed_at = std::iter::from_fn(|| from.text()).collect(),
-                NAME_REFUSED => records.was_name_refused = true,
+                REFUSED_NAME => records.refused_name = from.text(),
+                ALLOWED_NAME => records.allowed_name = from.text(),
                 host if HostId(host).is_valid() => {
                     let known = std::iter::from_fn(|| Incarnation::take(&mut from));
                     records.others.insert(HostId(host), known.collect());
@@ -136,14 +140,22 @@ impl HostRecords {
         storage.write_records(&[(UNNAMED_AT, &record)])
     }
 
-    pub(crate) fn write_name_refused(storage: &GroupStorage) -> Result<(), Error> {
-        storage.write_records(&[(NAME_REFUSED, &[1])])
+    pub(crate) fn write_refused_name(storage: &GroupStorage, name: &str) -> Result<(), Error> {
+        Self::write_text(storage, REFUSED_NAME, name)
+    }
+
+    pub(crate) fn write_allowed_name(storage: &GroupStorage, name: &str) -> Result<(), Error> {
+        Self::write_text(storage, ALLOWED_NAME, name)
     }
 
     pub(crate) fn write_refusal(storage: &GroupStorage, reason: &str) -> Result<(), Error> {
+        Self::write_text(storage, REFUSAL, reason)
+    }
+
+    fn write_text(storage: &GroupStorage, key: u64, text: &str) -> Result<(), Error> {
         let mut record = Vec::new();
-        record.put_bytes(reason.as_bytes());
-        storage.write_records(&[(REFUSAL, &record)])
+        record.put_bytes(text.as_bytes());
+        storage.write_records(&[(key, &record)])
     }
 
     /// Makes a data folder usable again after other hosts refused it as an outdated copy. Called
