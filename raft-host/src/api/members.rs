@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::group::{Group, converting, number};
-use crate::engine::{Awaited, CommandKind, OperationKind, check_host_id};
+use crate::engine::{Awaited, CommandKind, OperationKind, STOP_IT, check_host_id};
 use crate::runtime::calls::Callback;
+use crate::runtime::names::lead_to_same_socket;
 use crate::runtime::pending::{Pending, blocking};
 use crate::types::address::{Address, parse_peer};
 use crate::types::error::{Answer, Error, ErrorKind};
@@ -216,6 +217,11 @@ impl Group {
         awaited: Awaited,
         done: Callback<()>,
     ) {
+        // The engine checks the machine at an address by connecting, but never to its own host.
+        let own = self.link.first_addresses.get(&host).filter(|_| host == self.link.host);
+        if let Some(own) = own.filter(|own| !lead_to_same_socket(own, address)) {
+            return done(Err(Error::unknown(format!("host {host} runs at {own}: {STOP_IT}"))));
+        }
         let kind = OperationKind::WaitUntilAt { host, address: address.into(), awaited };
         self.start(kind, converting(done, drop));
     }

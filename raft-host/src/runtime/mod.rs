@@ -14,7 +14,7 @@ mod group_commit;
 mod link;
 mod listener;
 mod log_warnings;
-mod names;
+pub(crate) mod names;
 pub(crate) mod pending;
 mod pool;
 pub(crate) mod port;

@@ -19,7 +19,7 @@ use crate::types::error::{Answer, Error, ErrorKind, number_answer};
 use crate::types::status::Health;
 
 /// The cure when a host is a member on another machine than the operator has named.
-const STOP_IT: &str =
+pub(crate) const STOP_IT: &str =
     "correct the address, or stop the machine that is the member and add the host again";
 
 /// A call that waits until the group satisfies a condition.
