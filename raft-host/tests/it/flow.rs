@@ -49,6 +49,18 @@ fn a_burst_on_a_distant_follower_keeps_the_state_machine_busy() {
 }
 
 #[test]
+fn a_distant_follower_replicates_a_slow_command_while_it_applies_the_last_one() {
+    for millis in [213, 311, 407, 613] {
+        let mut engines = distant_group();
+        (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_millis(millis)));
+        // Ten seconds of work. What still waits after fifteen is refused.
+        let calls = engines.propose_many(2, "forget:", 10_000 / millis);
+        (0..200).for_each(|_| engines.pass_one_round());
+        assert_eq!(outcomes(&engines, &calls), [calls.len(), 0, 0], "{millis} ms");
+    }
+}
+
+#[test]
 fn the_fastest_member_is_not_throttled_once_a_slow_command_has_passed() {
     let mut engines = Engines::founded(3);
     for time in [ELECTION_TIMEOUT / 2, Duration::from_millis(8)] {

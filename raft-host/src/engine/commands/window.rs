@@ -32,7 +32,9 @@ pub(crate) struct Window {
     peak: f64,
     /// This host's commands that were applied since the last measurement.
     applied: f64,
-    /// How long the last of them took to be committed.
+    /// How many were applied in the last measurement that had any.
+    measured: f64,
+    /// How long the last of this host's commands took to be committed.
     pub(super) round_trip: Duration,
     /// For how many periods a command is in flight: those of the round trip, and one to apply it.
     periods: f64,
@@ -48,15 +50,22 @@ pub(crate) struct Window {
 
 impl Window {
     pub(super) fn new() -> Self {
-        Self { size: FIRST_SIZE, safe_size: FIRST_SIZE, periods: 1.0, ..Self::default() }
+        Self {
+            size: FIRST_SIZE,
+            safe_size: FIRST_SIZE,
+            periods: 1.0,
+            measured: FIRST_SIZE,
+            ..Self::default()
+        }
     }
 
     /// How many more commands may be sent now.
     pub(super) fn room(&self) -> usize {
-        // Commands must not pile up while nothing is committed.
-        let most = (self.size * self.periods).round();
+        // Commands must not pile up while nothing is committed. Round up, or the state machine
+        // would idle between slow commands. A pause of a tenth of a command is not worth one more.
+        let most = (self.size * self.periods - 0.1).ceil();
         // Two commands are sent together, or each batch would hold only one of them.
-        if most == 2.0 && self.in_flight > 0.0 {
+        if self.size == 2.0 && most == 2.0 && self.in_flight > 0.0 {
             return 0;
         }
         (most - self.in_flight).min(self.size - self.recent).ceil() as usize
@@ -85,7 +94,9 @@ impl Window {
         if !self.is_throttled {
             self.resize(self.applied, wait, context);
         }
-        self.applied = 0.0;
+        if self.applied > 0.0 {
+            self.measured = std::mem::take(&mut self.applied);
+        }
     }
 
     /// `round` is how long this member takes to apply what has been committed.
@@ -96,7 +107,7 @@ impl Window {
         let holds_back = self.is_throttled && self.recent >= self.size;
         self.is_throttled = majority_wait > if holds_back { round } else { round + tick };
         let used = std::mem::replace(&mut self.peak, self.in_flight).max(self.recent);
-        let period = context.target_wait().max(round);
+        let period = context.target_wait().max(round.mul_f64(self.size / self.measured));
         if self.in_flight == 0.0 {
             // The next commands may meet another leader, or a state machine that has slowed down.
             self.round_trip = Duration::ZERO;
