@@ -48,7 +48,7 @@ class Functions:
         self.time_of_read: str | None = None
         # Why a function has raised. `sqlite3` discards the exception.
         self.failure: str | None = None
-        # Whether an upgrade is being tried, and the application's function that has ended the trial.
+        # Whether an upgrade is being tried, and which of the application's functions ended that.
         self.is_trial = False
         self.untried: str | None = None
         # The replacements hide SQLite's own functions, so they call those on a second connection.
