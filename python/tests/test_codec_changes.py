@@ -288,32 +288,7 @@ class Delegating:
         self.row = self.seat // 10
 
 
-def index_seat(seat):
-    seat.row = seat.seat // 10
-
-
-class WithHelper:
-    def __post_init__(self):
-        index_seat(self)
-
-
-def check_and_index(seat, limit):
-    if seat.seat > limit:
-        raise ValueError("large")
-    object.__setattr__(seat, "row", seat.seat // 10)
-
-
-class WithHelperOfMethod:
-    def __post_init__(self):
-        self.prepare()
-
-    def prepare(self):
-        check_and_index(self, 100)
-
-
-@pytest.mark.parametrize(
-    "base", [Indexed, Frozen, Inheriting, Delegating, WithHelper, WithHelperOfMethod]
-)
+@pytest.mark.parametrize("base", [Indexed, Frozen, Inheriting, Delegating])
 def test_a_newly_added_derived_attribute_is_computed_for_old_values(base):
     define = partial(dataclasses.make_dataclass, "Seat", [("seat", int)], frozen=base is Frozen)
     old = define(namespace={"__post_init__": lambda self: None})
@@ -528,7 +503,11 @@ def test_an_attribute_of_a_helper_that_was_deleted_does_not_come_back():
     kind = dataclasses.make_dataclass("Seat", [("row", int)], namespace=namespace)
     value = kind(5)
     del value.is_large
-    assert vars(read_by(kind, value)) == {"row": 5}
+    codec = MsgspecCodec(kind)
+    plain = codec.encode(value)
+    # 0.1.4 has stored the same, and also for a class without the hook.
+    assert plain[4] == [["record", "Seat", {"row": 5}, {}, {}, []]]
+    assert vars(codec.decode(plain)) == {"row": 5}
 
 
 def test_a_property_that_a_helper_sets_is_not_taken_for_a_new_attribute():

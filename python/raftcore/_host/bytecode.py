@@ -38,66 +38,6 @@ def assigned_by(function: object) -> frozenset[str]:
     return frozenset(step.argval for step in steps if step.opname == "STORE_ATTR")
 
 
-def _certain_steps(code: CodeType) -> list[dis.Instruction]:
-    """Return the instructions that every call runs unless it raises. Return none if the code has a
-    `try` or `with`, which can skip instructions without a jump."""
-    if any(it.opname == "PUSH_EXC_INFO" for it in dis.get_instructions(code)):
-        return []
-    steps: list[dis.Instruction] = []
-    skipped_until = 0
-    for it in dis.get_instructions(code):
-        if it.opname.startswith("RETURN_"):
-            break
-        if it.offset >= skipped_until and it.opname not in ("EXTENDED_ARG", "PUSH_NULL"):
-            steps.append(it)
-        if it.opcode in dis.hasjrel:
-            skipped_until = max(skipped_until, it.argval)
-    return steps
-
-
-def _uses_of_first_argument(function: object) -> list[tuple[dis.Instruction, dis.Instruction]]:
-    """Return the instructions before and after each certain use of the first argument."""
-    # A decorator may call the function only sometimes.
-    if hasattr(function, "__wrapped__") or (code := _code(function)) is None:
-        return []
-    if code.co_argcount == 0:
-        return []
-    steps = _certain_steps(code)
-    uses: list[tuple[dis.Instruction, dis.Instruction]] = []
-    for before, it, after in zip(steps, steps[1:], steps[2:], strict=False):
-        if "LOAD_FAST" in it.opname or it.opname == "LOAD_DEREF":
-            # From Python 3.13 on, one instruction can name two variables.
-            loaded = it.argrepr.split(", ")
-            if code.co_varnames[0] == loaded[-1]:
-                uses.append((before if len(loaded) == 1 else it, after))
-            elif code.co_varnames[0] == loaded[0]:
-                uses.append((before, it))
-    return uses
-
-
-def always_called(function: object) -> tuple[list[str], list[str]]:
-    """Return what each call of the function does with its first argument: the global functions to
-    which it passes it first, and the attributes of it that it loads, such as methods."""
-    functions: list[str] = []
-    attributes: list[str] = []
-    for before, after in _uses_of_first_argument(function):
-        if after.opname in ("LOAD_ATTR", "LOAD_METHOD"):
-            attributes.append(after.argval)
-        elif before.opname == "LOAD_GLOBAL" and after.opname != "STORE_ATTR":
-            functions.append(before.argval)
-    return functions, attributes
-
-
-def always_assigned(function: object) -> frozenset[str]:
-    """Return the attributes that each call of the function assigns to its first argument."""
-    return frozenset(
-        after.argval
-        for before, after in _uses_of_first_argument(function)
-        if after.opname == "STORE_ATTR"
-        or (after.opname == "LOAD_CONST" and "setattr" in before.argrepr)
-    )
-
-
 def does_nothing(function: object) -> bool:
     """Whether the function's body uses no names at all, as with `pass` or `return None`."""
     code = _code(function)

@@ -8,7 +8,7 @@ hook each time would repeat its checks, so this module looks up which attributes
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
-from types import FunctionType, MemberDescriptorType
+from types import FunctionType
 from typing import Any
 
 from .. import bytecode
@@ -49,22 +49,3 @@ def assigned_by(hook: Any, kind: type) -> set[str]:
             called = [vars(base).get(name) for base in kind.__mro__ for name in code.co_names]
             methods += (it for it in called if type(it) is FunctionType and it not in methods)
     return names
-
-
-def assigned_by_helpers(hook: Any, kind: type) -> set[str]:
-    """Return the attributes that `hook` always assigns through global functions. The values of
-    0.1.4 do not list these names, so one that is assigned only sometimes could not be told from a
-    new one. No value lacks what its class provides, such as a property, a cache or a default.
-    """
-    names: set[str] = set()
-    methods: list[object] = [getattr(hook, "__wrapped__", hook)]
-    # `methods` grows during this iteration.
-    for method in methods:
-        if isinstance(method, FunctionType):
-            functions, attributes = bytecode.always_called(method)
-            for helper in map(method.__globals__.get, functions):
-                names |= bytecode.always_assigned(helper)
-            called = [vars(base).get(name) for base in kind.__mro__ for name in attributes]
-            methods += (it for it in called if type(it) is FunctionType and it not in methods)
-    provided = (it for base in kind.__mro__ for it in vars(base).items())
-    return names - {name for name, it in provided if not isinstance(it, MemberDescriptorType)}

@@ -14,7 +14,7 @@ from typing import Any
 import msgspec
 
 from .compare import is_identical
-from .hooks import assigned_by, assigned_by_helpers, run_again
+from .hooks import assigned_by, run_again
 from .parts import _SIMPLE, is_model, other_attributes, per_type
 
 # The time between the two calls of a default factory, so that a factory that reads a clock gives
@@ -120,10 +120,6 @@ class Record:
             self._hook = kind.model_post_init if kind.__pydantic_post_init__ else None
         #: These names are stored with each value, so they must be the same in every release.
         self.assigned_by_hook = assigned_by(self._hook, kind)
-        #: These names are stored only with a value that lacks the attribute.
-        self.assigned_by_helpers = assigned_by_helpers(self._hook, kind).difference(
-            self.assigned_by_hook, self.fields, self.private
-        )
 
     def others(self, value: Any) -> dict[str, Any]:
         """Return the attributes of `value` that its class does not declare as fields."""

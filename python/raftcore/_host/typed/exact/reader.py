@@ -156,8 +156,7 @@ class _Reader:
         self._steps.append(fill)
         if record.is_model:
             self._complete_model(value, record, stored, *items[4:6])
-        expected = record.assigned_by_hook | record.assigned_by_helpers.difference(stored)
-        if assigned is None or not expected.issubset(assigned):
+        if assigned is None or not record.assigned_by_hook.issubset(assigned):
             self._has_run_hook = True
             record.run_hook(value, {*record.fields, *stored, *(assigned or ())})
             fill()

@@ -172,10 +172,8 @@ class _Writer:
         """Return items 3 and 4 of a record. If it has hidden fields, `remade` has the attributes
         that decoding them gives. Those are left out, because they may reveal a secret."""
         others: dict[str, Any] = {}
-        attributes = record.others(value)
-        deleted = record.assigned_by_helpers.difference(attributes)
-        assigned: list[str] | None = sorted(record.assigned_by_hook | deleted)
-        for name, part in attributes.items():
+        assigned: list[str] | None = sorted(record.assigned_by_hook)
+        for name, part in record.others(value).items():
             if name in caches_of(record.kind) and (
                 remade is not None or self._is_fresh(value, name)
             ):
