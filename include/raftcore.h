@@ -1883,9 +1883,9 @@ raftcore_status raftcore_node_apply_conf_change_entry(raftcore_node *node,
 /// member, set that part's node id to zero. Every member must alter the change in the same way.
 /// A change that a newer snapshot already contains is skipped. With asynchronous storage writes,
 /// the node recognises it by its contents, until the apply thread has responded. It applies a
-/// change that a later entry repeats. Unless conf_state is NULL, it receives the new membership, or
-/// NULL for a skipped change. The caller owns that membership and frees it with
-/// raftcore_conf_state_destroy.
+/// change that a later entry repeats, and then those that may undo it. Unless conf_state is NULL,
+/// it receives the new membership, or NULL for a skipped change. The caller owns that membership
+/// and frees it with raftcore_conf_state_destroy.
 raftcore_status raftcore_node_apply_conf_change(raftcore_node *node,
                                                 const raftcore_conf_change *change,
                                                 raftcore_conf_state **conf_state,

@@ -357,7 +357,8 @@ impl<S: Storage> Node<S> {
     ///
     /// The node ignores an outdated membership change, that is, one that a later snapshot already
     /// contains. With asynchronous storage writes, it recognises such a change by its contents,
-    /// until the apply thread has responded. It applies a change that a later entry repeats.
+    /// until the apply thread has responded. It applies a change that a later entry repeats, and
+    /// then the outdated changes that may undo that one.
     /// [`apply_conf_change_entry`](Self::apply_conf_change_entry) is exact, because it knows the
     /// entry's index.
     ///
@@ -368,7 +369,7 @@ impl<S: Storage> Node<S> {
         if self.is_overtaken(change) {
             return self.call(|raft| Ok(raft.overtaken_conf_change()));
         }
-        self.forget_overtaken();
+        self.forget_undoing(change);
         self.call(|raft| Ok(raft.apply_conf_change(change, None)))
     }
 

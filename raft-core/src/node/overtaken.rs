@@ -12,7 +12,7 @@ use crate::membership::ConfChangeV2;
 use crate::wire;
 
 /// Membership changes with their indexes, in log order.
-pub(super) type Changes = Box<[(Index, ConfChangeV2)]>;
+pub(super) type Changes = Vec<(Index, ConfChangeV2)>;
 
 impl<S: Storage> Node<S> {
     /// The changes among `committed` that the node's membership does not contain yet.
@@ -31,15 +31,21 @@ impl<S: Storage> Node<S> {
         latest.is_some_and(|(index, _)| *index <= self.raft.core.restored)
     }
 
-    /// Called when a change is applied. If that was an overtaken one after all, the overtaken ones
-    /// that follow may undo it, so they must be applied too. Otherwise none follows.
-    pub(super) fn forget_overtaken(&mut self) {
+    /// Forgets the overtaken changes that may undo `applied`. If `applied` is an overtaken one that
+    /// was taken for a later entry, they must be applied too. Otherwise they have passed.
+    pub(super) fn forget_undoing(&mut self, applied: &ConfChangeV2) {
+        let restored = self.raft.core.restored;
         for (_, changes) in &mut self.awaited_responses {
-            if changes.last().is_some_and(|(index, _)| *index <= self.raft.core.restored) {
-                *changes = Changes::default();
-            }
+            changes.retain(|(index, logged)| *index > restored || !may_undo(logged, applied));
         }
     }
+}
+
+/// Whether `later` concerns a node of `applied`, or ends the joint membership that it may begin.
+fn may_undo(later: &ConfChangeV2, applied: &ConfChangeV2) -> bool {
+    let mut nodes = applied.changes.iter().map(|step| step.node).filter(|node| *node != 0);
+    nodes.any(|node| later.changes.iter().any(|step| step.node == node))
+        || later.changes.is_empty() && !applied.changes.is_empty()
 }
 
 /// An application may leave out the context, and vetoes a step by setting its node id to zero.

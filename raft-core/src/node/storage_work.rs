@@ -75,7 +75,7 @@ impl<S: Storage> Node<S> {
         self.response_count = self.response_count.saturating_add(1);
         let changes = match &kind {
             LocalKind::Applied { entries } => self.new_changes(entries),
-            _ => Box::default(),
+            _ => Vec::new(),
         };
         self.awaited_responses.push_back((self.response_count, changes));
         LocalResponse { node: self.id(), number: self.response_count, kind }

@@ -633,3 +633,21 @@ fn an_overtaken_change_that_was_applied_is_undone_by_the_next_one() {
     }
     assert_eq!(node.members(), "voters=(1 2 3 4)");
 }
+
+#[test]
+fn an_overtaken_change_that_was_applied_leaves_those_of_other_nodes_skipped() {
+    // The second of these first changes is vetoed.
+    for (first, applied, last) in [("l5", "l5", "l5"), ("v5", "v0", "v6")] {
+        let mut node = overtaken(&[first, "l4"], &[last]);
+        assert!(!is_skipped(&mut node, applied));
+        assert!(is_skipped(&mut node, "l4"));
+    }
+}
+
+#[test]
+fn an_overtaken_joint_change_that_was_applied_is_left_again() {
+    let mut node = overtaken(&["v5 v6", ""], &["v5 v6"]);
+    assert!(!is_skipped(&mut node, "v5 v6"));
+    assert!(!is_skipped(&mut node, ""));
+    assert_eq!(node.members(), "voters=(1 2 3 4 5 6)");
+}
