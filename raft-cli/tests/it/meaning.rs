@@ -88,7 +88,8 @@ fn a_host_can_be_added_on_itself_by_its_name() {
 #[test]
 fn a_host_does_not_report_that_it_runs_at_another_address() {
     let site = Site::started(1);
-    for line in ["add 1 1 127.0.0.1:9 --wait", "replace 1 1 1 localhost:9"] {
+    let other = site.address(1).replace("127.0.0.1", "127.0.0.2");
+    for line in [&*format!("add 1 1 {other} --wait"), "replace 1 1 1 localhost:9"] {
         site.expect(4, &format!("members {line}")).says("host 1 runs at");
     }
 }

@@ -4,9 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::group::{Group, converting, number};
-use crate::engine::{Awaited, CommandKind, OperationKind, STOP_IT, check_host_id};
+use crate::engine::{Awaited, CommandKind, OperationKind, check_host_id};
 use crate::runtime::calls::Callback;
-use crate::runtime::names::lead_to_same_socket;
 use crate::runtime::pending::{Pending, blocking};
 use crate::types::address::{Address, parse_peer};
 use crate::types::error::{Answer, Error, ErrorKind};
@@ -217,19 +216,15 @@ impl Group {
         awaited: Awaited,
         done: Callback<()>,
     ) {
-        // The engine checks the machine at an address by connecting, but never to its own host.
-        let own = self.link.first_addresses.get(&host).filter(|_| host == self.link.host);
-        if let Some(own) = own.filter(|own| !lead_to_same_socket(own, address)) {
-            return done(Err(Error::unknown(format!("host {host} runs at {own}: {STOP_IT}"))));
-        }
         let kind = OperationKind::WaitUntilAt { host, address: address.into(), awaited };
         self.start(kind, converting(done, drop));
     }
 
     /// Replaces the member `old` with the host `new`: adds `new` in the role of `old`, waits until
-    /// the machine at `address` has that role and the state, and removes `old`. If `new` takes over
-    /// the address of `old`, the removal comes first. `old` and `new` may be the same host, if its
-    /// disk was lost. The timeout covers all steps, so allow time for transferring a large state.
+    /// the machine at `address` has that role, and removes `old` once `new` has the state. If `new`
+    /// takes over the address of `old`, the removal comes first. `old` and `new` may be the same
+    /// host, if its disk was lost. The timeout covers all steps, so allow time for transferring a
+    /// large state.
     ///
     /// # Errors
     /// Fails with the same errors as [`add_member`](Self::add_member) and

@@ -76,6 +76,5 @@ pub(crate) use self::ids::{Endpoint, FolderId, GroupId, GroupIdentity, HostId, M
 pub use self::jobs::{Done, Job};
 pub(crate) use self::machine::Method;
 pub use self::machine::read::Reader;
-pub(crate) use self::rules::waits::STOP_IT;
 pub(crate) use self::shared_status::SharedStatus;
 pub(crate) use self::snapshots::header::read as read_snapshot_header;

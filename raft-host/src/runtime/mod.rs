@@ -14,7 +14,7 @@ mod group_commit;
 mod link;
 mod listener;
 mod log_warnings;
-pub(crate) mod names;
+mod names;
 pub(crate) mod pending;
 mod pool;
 pub(crate) mod port;

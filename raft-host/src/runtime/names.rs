@@ -9,8 +9,6 @@ use std::collections::BTreeMap;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::time::Duration;
 
-use crate::types::address::Address;
-
 /// A cached result that is unused for this long is dropped.
 const KEEP_UNUSED: Duration = Duration::from_secs(600);
 
@@ -25,16 +23,6 @@ pub(super) fn lookup(address: &str) -> Resolved {
         Err(error) => error.to_string(),
     };
     Err(format!("{address} cannot be resolved ({cause}): check the name, DNS and /etc/hosts"))
-}
-
-/// Whether two addresses are spellings of one, such as a name and its IP address. If their texts
-/// differ, the call can block as `lookup` does.
-pub(crate) fn lead_to_same_socket(one: &str, other: &str) -> bool {
-    if Address::are_same(one, other) {
-        return true;
-    }
-    let [one, other] = [one, other].map(|address| lookup(address).unwrap_or_default());
-    one.iter().any(|socket| other.contains(socket))
 }
 
 /// An outgoing connection that the engine has asked for.

@@ -86,6 +86,13 @@ impl<'a> Address<'a> {
         matches!((Address::parse(one), Address::parse(other)), (Ok(a), Ok(b)) if a.is_same(&b))
     }
 
+    /// Whether two texts differ by more than that one has a name and the other an IP address, which
+    /// may be that name's. No name is resolved.
+    pub(crate) fn differ(one: &str, other: &str) -> bool {
+        let (Ok(a), Ok(b)) = (Address::parse(one), Address::parse(other)) else { return true };
+        a.port != b.port || a.ip().is_some() == b.ip().is_some() && !a.is_same(&b)
+    }
+
     fn name(&self) -> &str {
         self.host.trim_end_matches('.')
     }

@@ -19,7 +19,8 @@ use crate::engine::ids::{CallId, Caller, GroupId, HostId};
 use crate::engine::machine::read::{Query, Reader};
 use crate::engine::rules::inquiries::Purpose;
 use crate::engine::rules::replies::Confirmation;
-use crate::engine::rules::waits::{Until, Wait};
+use crate::engine::rules::waits::{STOP_IT, Until, Wait};
+use crate::types::address::Address;
 use crate::types::error::{Error, number_answer};
 use crate::types::state_machine::StateMachine;
 
@@ -273,6 +274,10 @@ impl Engine {
         if host != context.host() {
             at = Some(context.peers.directory.ask_who_is_at(host, address));
             context.have_members_changed = true;
+        } else if let Some(own) = &context.settings.address
+            && Address::differ(own, address)
+        {
+            return Err(Error::unknown(format!("host {host} runs at {own}: {STOP_IT}")));
         }
         let wanted = Confirmation { applied: Index::ZERO, asked: context.now() };
         self.wait(call, Until::HasRole { host, at, awaited, wanted })
