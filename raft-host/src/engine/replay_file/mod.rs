@@ -194,12 +194,16 @@ mod tests {
     fn crashes_after(name: &str, runs: &[fn(&ReplayFile)]) -> Vec<(u64, u32)> {
         let folder = std::env::temp_dir().join(format!("raftcore-{name}-{}", std::process::id()));
         fs::create_dir_all(&folder).unwrap();
+        let path = folder.join(REPLAY_FILE);
         for (start, run) in (1..).zip(runs) {
-            let replay = std::mem::ManuallyDrop::new(ReplayFile::open(&folder, start).unwrap());
+            let replay = ReplayFile::open(&folder, start).unwrap();
             run(&replay);
+            // A crash leaves the file, but closes it. Windows may not replace a file that is open.
+            let left = fs::read(&path).unwrap();
+            drop(replay);
+            fs::write(&path, left).unwrap();
         }
         let last = runs.len() as u64;
-        let path = folder.join(REPLAY_FILE);
         let suspects = read_suspects(&folder, last).unwrap();
         assert_eq!(read_suspects(&folder, last + 1), Some(Vec::new()), "another start");
         let mut bytes = fs::read(&path).unwrap();

@@ -113,7 +113,15 @@ pub fn restore_backups(
         // Remove the new files while the data folder is still locked. Remove the folder itself only
         // after closing it, because some systems cannot remove a folder with open files.
         before.remove_new_files(&path);
+        let left = before.new_files(&path);
         drop(folder);
+        // On Windows the lock file is left, because it cannot be removed while it is locked. So the
+        // removal also fails if another process has locked it meanwhile.
+        if cfg!(windows)
+            && let [lock] = &left[..]
+        {
+            let _ = fs::remove_file(lock);
+        }
         before.remove_new_folders();
     }
     restored
@@ -210,11 +218,17 @@ impl Contents {
         Self { has_log: paths::has_log(path), names, missing }
     }
 
-    /// Removes the files that the restore created. Best effort: the caller already has an error to
-    /// report.
+    /// The files that the restore has created.
+    fn new_files(&self, path: &Path) -> Vec<PathBuf> {
+        let Some((now, before)) = names_in(path).zip(self.names.as_ref()) else {
+            return Vec::new();
+        };
+        now.difference(before).map(|name| path.join(name)).collect()
+    }
+
+    /// Best effort: the caller already has an error to report.
     fn remove_new_files(&self, path: &Path) {
-        let Some((now, before)) = names_in(path).zip(self.names.as_ref()) else { return };
-        now.difference(before).for_each(|name| _ = fs::remove_file(path.join(name)));
+        self.new_files(path).iter().for_each(|file| _ = fs::remove_file(file));
     }
 
     fn remove_new_folders(&self) {
