@@ -316,7 +316,9 @@ impl Group {
     ///
     /// A `raftcore.sqlite.Database` first tries its pending migrations on this member's rows. If
     /// they fail, the call raises SQLite's error, and changes nothing. `timeout` does not
-    /// limit that trial, and applies separately to each step before and after it.
+    /// limit that trial, and applies separately to each step before and after it. If the trial
+    /// cannot be completed, as at a function that is not `deterministic`, the call logs a warning
+    /// and goes ahead.
     #[pyo3(signature = (*, timeout=None))]
     fn upgrade(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         upgrade::upgrade(py, self.handle(timeout)?, &self.caller)
