@@ -357,7 +357,7 @@ MISTAKES = [
     ("the window grows too fast for a majority to stay ready", "harm", "commands/window.rs",
      "self.safe_size.max(grown)", "grown * 1e6"),
     ("a round trip limits the rate of commands", "flow::a_distant_follower", "commands/window.rs",
-     "(self.size * self.periods)", "self.size"),
+     "self.size * self.periods", "self.size"),
     ("throttling never ends", "flow::the_fastest_member", "commands/window.rs",
      "self.is_throttled && self.recent >= self.size", "self.is_throttled"),
     ("the leader turns forwarded commands back during a transfer", "flow::forwarded_commands",
