@@ -148,6 +148,12 @@ def test_the_cursor_of_execute_keeps_its_description_after_the_next_command(grou
     assert group.read(lambda it: [column[0] for column in it.kept.description]) == ["n"]
 
 
+def test_the_cursor_of_executemany_can_execute_in_later_commands(group):
+    group.propose("db.kept = db.executemany('INSERT INTO t (n) VALUES (?)', [(7,)])")
+    for _ in range(2):
+        assert group.propose("result = db.kept.execute('SELECT max(n) FROM t').fetchone()") == (7,)
+
+
 def test_every_cursor_explains_a_refusal(group):
     with pytest.raises(sqlite3.DatabaseError, match="belong to raftcore"):
         group.read(lambda machine: machine.db.cursor().execute("SELECT * FROM raft_mark"))

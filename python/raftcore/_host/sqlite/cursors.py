@@ -85,7 +85,7 @@ class GuardedCursor(sqlite3.Cursor):
 
 
 class _OneOffCursor(GuardedCursor):
-    """The cursor that the connection makes for one statement."""
+    """The cursor of the connection's `execute`, which a later command cannot use again."""
 
     def _raftcore_end(self) -> None:
         """Close the cursor, which keeps its `description` and `rowcount`."""
@@ -110,10 +110,10 @@ class CursorOwner(sqlite3.Connection):
         return super().cursor(_OneOffCursor).execute(sql, parameters)
 
     def executemany(self, sql: str, parameters: Any, /) -> sqlite3.Cursor:
-        return super().cursor(_OneOffCursor).executemany(sql, parameters)
+        return super().cursor(GuardedCursor).executemany(sql, parameters)
 
     def executescript(self, script: str, /) -> sqlite3.Cursor:
-        return super().cursor(_OneOffCursor).executescript(script)
+        return super().cursor(GuardedCursor).executescript(script)
 
     def close(self) -> None:
         """Close the connection, after a statement that another thread is running."""
