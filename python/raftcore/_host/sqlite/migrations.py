@@ -90,7 +90,7 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
         log_warning("the upgrade makes no trial, because SQLite's statistics have changed")
         return
     had_second_rules = db._has_second_rules
-    db._functions.is_trial, db._functions.untried = True, None
+    db._functions.is_trial = True
     try:
         db._abandon()
         db._begin(has_foreign_keys=False)
@@ -104,7 +104,7 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
             "does not, create it with `deterministic=True`"
         )
     finally:
-        db._functions.is_trial = False
+        db._functions.is_trial, db._functions.untried = False, None
         db._abandon()
         db._use_rules(are_second=had_second_rules)
         db._reload_schema()
