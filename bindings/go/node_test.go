@@ -276,8 +276,6 @@ func TestAClosedNodeIsFreedAlthoughItsOwnStorageRefersToIt(t *testing.T) {
 		if time.Now().After(deadline) {
 			t.Fatal("the storage is still reachable")
 		}
-		// The library frees a collected storage in one of its later calls.
-		NewMemoryStorage()
 		runtime.GC()
 		time.Sleep(5 * time.Millisecond)
 	}

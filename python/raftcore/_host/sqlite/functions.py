@@ -69,7 +69,9 @@ class Functions:
         create("random", 0, self._random)
         create("randomblob", 1, self._randomblob)
 
-    def watched(self, name: str, function: Any, *, is_pure: bool) -> Callable[..., Any]:
+    def watched(
+        self, name: str, function: Callable[..., Any], *, is_pure: bool
+    ) -> Callable[..., Any]:
         """Wrap an application's function, to tell its exceptions from unsupported values."""
 
         def call(*arguments: Any) -> Any:
