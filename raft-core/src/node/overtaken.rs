@@ -41,13 +41,11 @@ impl<S: Storage> Node<S> {
     }
 }
 
-/// Whether `later` concerns a node of `applied`, or one enters a joint membership and the other
-/// leaves one.
+/// Whether `later` concerns a node of `applied`, or ends the joint membership that it may begin.
 fn may_undo(later: &ConfChangeV2, applied: &ConfChangeV2) -> bool {
     let mut nodes = applied.changes.iter().map(|step| step.node).filter(|node| *node != 0);
     nodes.any(|node| later.changes.iter().any(|step| step.node == node))
-        || later.is_leave_joint() && applied.enters_joint().is_some()
-        || applied.is_leave_joint() && later.enters_joint().is_some()
+        || later.changes.is_empty() && !applied.changes.is_empty()
 }
 
 /// An application may leave out the context, and vetoes a step by setting its node id to zero.

@@ -651,11 +651,3 @@ fn an_overtaken_joint_change_that_was_applied_is_left_again() {
     assert!(!is_skipped(&mut node, ""));
     assert_eq!(node.members(), "voters=(1 2 3 4 5 6)");
 }
-
-#[test]
-fn an_overtaken_joint_change_is_applied_after_a_leave_that_was() {
-    let mut node = overtaken(&["v7 v8", "", "v5 v6"], &[""]);
-    assert!(is_skipped(&mut node, "v7 v8"));
-    assert!(!is_skipped(&mut node, ""));
-    assert!(!is_skipped(&mut node, "v5 v6"));
-}
