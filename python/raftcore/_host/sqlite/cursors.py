@@ -85,7 +85,7 @@ class GuardedCursor(sqlite3.Cursor):
 
 
 class _OneOffCursor(GuardedCursor):
-    """The cursor of the connection's `execute`, which a later command cannot use again."""
+    """The cursor of the connection's `execute`. Ending its statement closes it."""
 
     def _raftcore_end(self) -> None:
         """Close the cursor, which keeps its `description` and `rowcount`."""

@@ -84,7 +84,8 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
     in the commands' transaction would not do: foreign keys would stay on and cascade, and OR
     ROLLBACK or a full disk would undo those commands too.
     """
-    if db._has_changes:  # The subclass's `persist` has not committed.
+    if db._has_changes:
+        log_warning("the upgrade makes no trial, because your `persist` has not committed")
         return
     if db._has_new_statistics:  # Only this member would load them, and then plan differently.
         log_warning("the upgrade makes no trial, because SQLite's statistics have changed")
