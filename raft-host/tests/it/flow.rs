@@ -60,6 +60,45 @@ fn a_distant_follower_replicates_a_slow_command_while_it_applies_the_last_one() 
     }
 }
 
+/// Keeps `callers` commands that take `millis` pending on each of `hosts` in a distant group, and
+/// one read. Returns how many commands succeed in 30 s, and how long the last read has taken.
+fn call_in_a_loop(hosts: &[u64], callers: usize, millis: u64) -> (usize, Duration) {
+    let mut engines = distant_group();
+    (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_millis(millis)));
+    let mut calls = vec![Vec::new(); hosts.len()];
+    let mut read = engines.ask(2, Ask::Read(Vec::new()));
+    let (mut asked, mut read_time) = (engines.now, Duration::MAX);
+    for _ in 0..300 {
+        for (host, calls) in hosts.iter().zip(&mut calls) {
+            let pending = outcomes(&engines, calls)[2];
+            (pending..callers).for_each(|_| calls.push(engines.propose(*host, "forget:")));
+        }
+        engines.pass_one_round();
+        if let Some(answer) = engines.answer(read) {
+            assert!(answer.is_ok(), "{answer:?}");
+            read_time = engines.now - asked;
+            (read, asked) = (engines.ask(2, Ask::Read(Vec::new())), engines.now);
+        }
+    }
+    (outcomes(&engines, &calls.concat())[0], read_time)
+}
+
+#[test]
+fn two_callers_keep_a_distant_state_machine_busy_with_slow_commands() {
+    // The state machine has time for 73.
+    let (succeeded, _) = call_in_a_loop(&[2], 2, 407);
+    assert!(succeeded >= 66, "{succeeded}");
+}
+
+#[test]
+fn a_read_waits_for_one_slow_command_of_each_distant_host() {
+    for hosts in [&[2][..], &[2, 3], &[1, 2, 3]] {
+        let (_, read_time) = call_in_a_loop(hosts, 2, 907);
+        let commands = Duration::from_millis(907) * hosts.len() as u32;
+        assert!(read_time < commands + 4 * TICK, "{hosts:?}: {read_time:?}");
+    }
+}
+
 #[test]
 fn the_fastest_member_is_not_throttled_once_a_slow_command_has_passed() {
     let mut engines = Engines::founded(3);

@@ -40,6 +40,8 @@ pub(crate) struct Window {
     periods: f64,
     /// When the first of the entries that are being applied arrived as committed.
     pub(crate) committed: Duration,
+    /// Whether the state machine has been idle since committed entries last had to wait for it.
+    pub(crate) has_idled: bool,
     /// Whether the majority waits longer than this member. A command that is applied here then
     /// still waits there, so it makes no room for another. Instead, the whole window is free again
     /// after each wait of the majority.
@@ -61,14 +63,21 @@ impl Window {
 
     /// How many more commands may be sent now.
     pub(super) fn room(&self) -> usize {
-        // Commands must not pile up while nothing is committed. Round up, or the state machine
-        // would idle between slow commands. A pause of a tenth of a command is not worth one more.
-        let most = (self.size * self.periods - 0.1).ceil();
+        // Commands must not pile up while nothing is committed. Round up if the state machine idles
+        // between slow commands, unless that pause is only a tenth of a command.
+        let most = self.size * self.periods;
+        let most = if self.has_idled { (most - 0.1).ceil() } else { most.round() };
         // Two commands are sent together, or each batch would hold only one of them.
         if self.size == 2.0 && most == 2.0 && self.in_flight > 0.0 {
             return 0;
         }
-        (most - self.in_flight).min(self.size - self.recent).ceil() as usize
+        (most - self.in_flight).min(self.left_in_period()) as usize
+    }
+
+    /// Rounding up would let a window of one send two slow commands almost at once. They would
+    /// share a batch, and the state machine would then idle for a round trip.
+    fn left_in_period(&self) -> f64 {
+        (self.size - self.recent).round()
     }
 
     pub(super) fn on_sent(&mut self, commands: usize) {
@@ -104,11 +113,11 @@ impl Window {
         let tick = context.tick();
         // Reports are a tick old, so a smaller difference than that means nothing. But while
         // throttling holds commands back, it may be the only reason for a short wait.
-        let holds_back = self.is_throttled && self.recent >= self.size;
+        let holds_back = self.is_throttled && self.left_in_period() <= 0.0;
         self.is_throttled = majority_wait > if holds_back { round } else { round + tick };
         let used = std::mem::replace(&mut self.peak, self.in_flight).max(self.recent);
         let period = context.target_wait().max(round.mul_f64(self.size / self.measured));
-        if self.in_flight == 0.0 {
+        if used == 0.0 {
             // The next commands may meet another leader, or a state machine that has slowed down.
             self.round_trip = Duration::ZERO;
         }

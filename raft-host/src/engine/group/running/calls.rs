@@ -164,12 +164,22 @@ impl Running {
         }
     }
 
+    fn tick_window(&mut self, context: &Context) {
+        let round = self.work.apply_wait.round(context);
+        let window = &mut self.calls.proposals.window;
+        if !self.to_apply.is_empty() {
+            window.has_idled = false;
+        } else if self.paging.bytes == 0 {
+            window.has_idled = true;
+        }
+        window.tick(round, self.health.from_leader.wait, context);
+    }
+
     /// Completes the calls whose condition is met, and fails those whose deadline has passed.
     pub(super) fn tick_calls(&mut self, context: &mut Context) {
         self.pursue_waits(context);
         self.forget_late_commands(context);
-        let round = self.work.apply_wait.round(context);
-        self.calls.proposals.window.tick(round, self.health.from_leader.wait, context);
+        self.tick_window(context);
         if self.calls.is_empty() {
             return;
         }
