@@ -206,7 +206,7 @@ def test_a_trial_changes_no_query_plan_of_its_member(tmp_path, start, statements
         assert len({simulation.group(id).propose(PLAN)[0][-1] for id in kinds}) == 1
 
 
-def test_a_trial_undoes_no_command_that_persist_has_left_uncommitted(tmp_path):
+def test_a_trial_undoes_no_command_that_persist_has_left_uncommitted(tmp_path, caplog):
     class Deferring(with_scripts(FAMILY, "")):
         def persist(self, mark):
             return False
@@ -215,6 +215,7 @@ def test_a_trial_undoes_no_command_that_persist_has_left_uncommitted(tmp_path):
         group.propose(ROWS)
         assert group.upgrade() == 2
         assert query(group, "SELECT count(*) FROM parent") == [(2,)]
+    assert "your `persist` has not committed" in caplog.text
 
 
 def test_an_upgrade_that_is_refused_makes_no_trial(tmp_path):
