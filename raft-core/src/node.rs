@@ -358,7 +358,7 @@ impl<S: Storage> Node<S> {
     /// The node ignores an outdated membership change, that is, one that a later snapshot already
     /// contains. With asynchronous storage writes, it recognises such a change by its contents,
     /// until the apply thread has responded. It applies a change that a later entry repeats, and
-    /// then the outdated changes that may undo that one.
+    /// then the outdated changes that may undo that one. That can still end in a wrong membership.
     /// [`apply_conf_change_entry`](Self::apply_conf_change_entry) is exact, because it knows the
     /// entry's index.
     ///
