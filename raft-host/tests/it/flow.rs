@@ -61,22 +61,25 @@ fn a_distant_follower_replicates_a_slow_command_while_it_applies_the_last_one() 
 }
 
 /// Keeps `callers` commands that take `millis` pending on each of `hosts` in a distant group, and
-/// one read. Returns how many commands succeed in 30 s, and how long the last read has taken.
+/// one read. Returns how many commands succeed in 30 s, and the longest wait of a read in the
+/// second half of that time.
 fn call_in_a_loop(hosts: &[u64], callers: usize, millis: u64) -> (usize, Duration) {
     let mut engines = distant_group();
     (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_millis(millis)));
     let mut calls = vec![Vec::new(); hosts.len()];
     let mut read = engines.ask(2, Ask::Read(Vec::new()));
-    let (mut asked, mut read_time) = (engines.now, Duration::MAX);
-    for _ in 0..300 {
+    let (mut asked, mut read_time) = (engines.now, Duration::ZERO);
+    for round in 0..300 {
         for (host, calls) in hosts.iter().zip(&mut calls) {
             let pending = outcomes(&engines, calls)[2];
             (pending..callers).for_each(|_| calls.push(engines.propose(*host, "forget:")));
         }
         engines.pass_one_round();
+        if round >= 150 {
+            read_time = read_time.max(engines.now - asked);
+        }
         if let Some(answer) = engines.answer(read) {
             assert!(answer.is_ok(), "{answer:?}");
-            read_time = engines.now - asked;
             (read, asked) = (engines.ask(2, Ask::Read(Vec::new())), engines.now);
         }
     }
@@ -93,7 +96,8 @@ fn two_callers_keep_a_distant_state_machine_busy_with_slow_commands() {
 #[test]
 fn a_read_waits_for_one_slow_command_of_each_distant_host() {
     for hosts in [&[2][..], &[2, 3], &[1, 2, 3]] {
-        let (_, read_time) = call_in_a_loop(hosts, 2, 907);
+        let (succeeded, read_time) = call_in_a_loop(hosts, 2, 907);
+        assert!(succeeded >= 24, "{hosts:?}: {succeeded}");
         let commands = Duration::from_millis(907) * hosts.len() as u32;
         assert!(read_time < commands + 4 * TICK, "{hosts:?}: {read_time:?}");
     }

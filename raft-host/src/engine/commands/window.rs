@@ -40,7 +40,7 @@ pub(crate) struct Window {
     periods: f64,
     /// When the first of the entries that are being applied arrived as committed.
     pub(crate) committed: Duration,
-    /// Whether the state machine has been idle since committed entries last had to wait for it.
+    /// Whether a tick has found the state machine idle, since one found entries waiting for it.
     pub(crate) has_idled: bool,
     /// Whether the majority waits longer than this member. A command that is applied here then
     /// still waits there, so it makes no room for another. Instead, the whole window is free again
@@ -64,7 +64,7 @@ impl Window {
     /// How many more commands may be sent now.
     pub(super) fn room(&self) -> usize {
         // Commands must not pile up while nothing is committed. Round up if the state machine idles
-        // between slow commands, unless that pause is only a tenth of a command.
+        // between slow commands, unless it idles for at most a tenth of a command's time.
         let most = self.size * self.periods;
         let most = if self.has_idled { (most - 0.1).ceil() } else { most.round() };
         // Two commands are sent together, or each batch would hold only one of them.
@@ -74,6 +74,8 @@ impl Window {
         (most - self.in_flight).min(self.left_in_period()) as usize
     }
 
+    /// How many more commands the rate of one window in each period allows now.
+    ///
     /// Rounding up would let a window of one send two slow commands almost at once. They would
     /// share a batch, and the state machine would then idle for a round trip.
     fn left_in_period(&self) -> f64 {
