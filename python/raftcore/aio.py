@@ -173,7 +173,8 @@ class Node:
     `wait_for_leader` is allowed if a leader is known. With your own `Storage`, a callback and
     `persist` never overlap, so a long callback also delays messages.
 
-    With `apply`, a node reports that it leads only when it has replayed its stored log.
+    With `apply`, a node reports that it leads only when it has replayed its stored log. Its
+    callbacks, and the tasks that they start, see that at once.
 
     `recover_lost_quorum` makes this node the only member of its group when it starts, after the
     quorum was lost permanently: see `RawNode.recover_lost_quorum`.
@@ -348,7 +349,8 @@ class Node:
     @property
     def is_leader(self) -> bool:
         """Whether this node is the leader."""
-        return self._open().soft_state().role is Role.LEADER and self._stored_until is None
+        role = self._open().soft_state().role
+        return role is Role.LEADER and not self._is_withheld(role)
 
     def status(self) -> Status:
         """Return the state of the node."""
@@ -625,7 +627,7 @@ class Node:
             self._reads.retry()
 
     def _report_leadership(self) -> None:
-        if self._unreported is None or self._is_withheld(self._unreported[0].role):
+        if self._unreported is None or self._leads_in_replay(self._unreported[0].role):
             return
         (state, term), self._unreported = self._unreported, None
         self._emit(RoleChanged(state.role, term))
@@ -636,6 +638,10 @@ class Node:
     # Helpers.
 
     def _is_withheld(self, role: Role) -> bool:
+        """A callback is a part of the replay, so it cannot wait for the end of it."""
+        return self._leads_in_replay(role) and not self._applier.is_calling
+
+    def _leads_in_replay(self, role: Role) -> bool:
         """Whether the node leads but must not say so yet. A program that hears it expects the state
         to have the acknowledged writes, and the core refuses membership changes until then."""
         return role is Role.LEADER and self._stored_until is not None

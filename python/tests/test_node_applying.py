@@ -245,6 +245,19 @@ async def test_a_node_leads_only_after_it_has_applied_the_entries_beyond_its_sto
 
 
 @run
+async def test_apply_sees_that_its_node_leads_during_the_replay():
+    async def apply(_):
+        in_a_task = await asyncio.ensure_future(node.wait_for_leader())
+        seen.append((node.is_leader, node.status().role, await node.wait_for_leader(), in_a_task))
+
+    seen, entries = [], [raft.Entry(1, 1, b"committed by the next leader")]
+    storage = raft.MemoryStorage(voters=[1], hard_state=raft.HardState(1, 1, 0), entries=entries)
+    async with aio.Node(raft.Config(id=1), storage=storage, apply=apply, tick_seconds=TICK) as node:
+        await until(lambda: node.is_leader)
+        assert seen == [(True, raft.Role.LEADER, 1, 1)]
+
+
+@run
 async def test_a_node_without_apply_returns_the_members_after_a_change():
     async def drive():
         async for ready in node:

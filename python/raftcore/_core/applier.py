@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
+from contextvars import ContextVar
 from dataclasses import dataclass
 from inspect import isawaitable
 from typing import TYPE_CHECKING, Any
@@ -25,6 +26,9 @@ if TYPE_CHECKING:
     from .turns import Turns
 
 _log = logging.getLogger("raftcore")
+
+# The applier whose task runs the current code, or has started the task that runs it.
+_RUNNING = ContextVar["Applier | None"]("running_applier", default=None)
 
 # An `apply` that never awaits keeps the event loop from running. So after each `_SLICE_TICKS` of
 # applying, the task sleeps for `_PAUSE_SECONDS`. A sleep of zero would run the loop only once, and
@@ -123,6 +127,11 @@ class Applier:
         limit_ticks = _HUNG_ELECTIONS * self._election_ticks
         return self._suspended is not None and self._now - self._suspended[1] >= limit_ticks
 
+    @property
+    def is_calling(self) -> bool:
+        """Whether the current code is one of the callbacks, or was started by one."""
+        return _RUNNING.get() is self
+
     async def skip_queued(self) -> None:
         """Drop the queued entries, which a snapshot from the leader contains, and wait for the
         running callback. That callback may use the log that the snapshot is about to replace."""
@@ -134,6 +143,7 @@ class Applier:
         """Work through the queue, forever."""
         # A slow `restore` at the start has done no harm, because the node was not running yet.
         self._warns_of_blocking = True
+        _RUNNING.set(self)
         while True:
             is_idle = self._queue.empty()
             if is_idle and self._owner.turns is not None:
