@@ -104,6 +104,26 @@ fn a_read_waits_for_one_slow_command_of_each_distant_host() {
 }
 
 #[test]
+fn a_distant_member_that_is_faster_than_the_majority_keeps_it_ready() {
+    for millis in [21, 53, 103] {
+        let (mut engines, mut calls) = (distant_group(), Vec::new());
+        let time = Duration::from_millis(millis);
+        (1..=3)
+            .for_each(|host| engines.set_apply_time(host, if host == 2 { time / 3 } else { time }));
+        for round in 0..300 {
+            let pending = outcomes(&engines, &calls)[2] as u64;
+            if pending < 60 {
+                calls.extend(engines.propose_many(2, "forget:", 60 - pending));
+            }
+            engines.pass_one_round();
+            assert!(round < 100 || engines.status(3).is_ready, "{millis} ms, round {round}");
+        }
+        let [succeeded, refused, _] = outcomes(&engines, &calls);
+        assert!(refused == 0 && succeeded as u64 * millis > 24_000, "{millis} ms: {succeeded}");
+    }
+}
+
+#[test]
 fn the_fastest_member_is_not_throttled_once_a_slow_command_has_passed() {
     let mut engines = Engines::founded(3);
     for time in [ELECTION_TIMEOUT / 2, Duration::from_millis(8)] {

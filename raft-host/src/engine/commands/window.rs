@@ -48,6 +48,8 @@ pub(crate) struct Window {
     is_throttled: bool,
     /// When that last happened.
     renewed: Duration,
+    /// When the throttled window last grew. It grows again when the effect has been reported.
+    grown: Duration,
 }
 
 impl Window {
@@ -130,14 +132,30 @@ impl Window {
             self.recent -= self.size * tick.div_duration_f64(period);
             // A window that has shrunk owes nothing for its former size.
             self.recent = self.recent.clamp(0.0, self.size);
-        } else if context.now() + tick
-            > self.renewed + majority_wait.min(context.election_timeout())
-        {
-            // The wait is that of an earlier period. A full correction would overshoot.
-            self.resize(used.min(self.size), (majority_wait + context.target_wait()) / 2, context);
-            self.recent = 0.0;
-            self.renewed = context.now();
+        } else {
+            self.throttle(used, majority_wait, context);
         }
+    }
+
+    /// Resizes and frees the window after each wait of the majority. On a distant member, the
+    /// reports of that wait are a round trip old, so acting on each short one would overshoot.
+    fn throttle(&mut self, used: f64, majority_wait: Duration, context: &Context) {
+        let now = context.now();
+        let target = context.target_wait();
+        let period = majority_wait.max(self.round_trip.min(target)).min(context.election_timeout());
+        if now + context.tick() <= self.renewed + period {
+            return;
+        }
+        let before = self.size;
+        // The wait is that of an earlier period. A full correction would overshoot.
+        self.resize(used.min(self.size), (majority_wait + target) / 2, context);
+        if now < self.grown + self.round_trip + majority_wait {
+            self.size = self.size.min(before);
+        } else if self.size > before {
+            self.grown = now;
+        }
+        self.recent = 0.0;
+        self.renewed = now;
     }
 
     /// Scales the window by how far the wait of these commands was below or above the target.
