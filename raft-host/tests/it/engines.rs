@@ -35,6 +35,8 @@ pub(crate) type Call = (u64, u64);
 /// [`Probe`].
 pub(crate) struct Engines {
     pub(crate) now: Duration,
+    /// How much later than it has asked for an engine runs, as it does on a real clock.
+    pub(crate) lateness: Duration,
     /// The running hosts, by host id.
     pub(crate) sides: BTreeMap<u64, Side>,
     /// For each host, the handle with which a test blocks and inspects the state machine of
@@ -85,6 +87,7 @@ impl Engines {
     pub(crate) fn on_disks(options: Options, groups: u64, disks: BTreeMap<u64, SimDisk>) -> Self {
         Self {
             now: Duration::ZERO,
+            lateness: Duration::ZERO,
             sides: BTreeMap::new(),
             controls: BTreeMap::new(),
             bytes_sent: 0,
@@ -376,7 +379,9 @@ impl Engines {
     /// Moves the clock to the next time at which an engine wants to run, but not beyond `end`.
     fn advance(&mut self, end: Duration) {
         let free = self.sides.iter().filter(|(host, _)| self.in_sync != Some(**host));
-        let next = free.map(|(_, side)| side.next_turn()).fold(end, Ord::min);
+        let next = free
+            .map(|(_, side)| side.next_turn().saturating_add(self.lateness))
+            .fold(end, Ord::min);
         self.now = self.now.max(next);
         self.sides.values_mut().for_each(|side| side.outside.now = self.now);
         self.settle();

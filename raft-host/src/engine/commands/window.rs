@@ -40,7 +40,7 @@ pub(crate) struct Window {
     periods: f64,
     /// When the first of the entries that are being applied arrived as committed.
     pub(crate) committed: Duration,
-    /// Whether a tick has found the state machine idle, since one found entries waiting for it.
+    /// Whether the state machine was idle at a tick, after the last tick at which entries waited.
     pub(crate) has_idled: bool,
     /// Whether the majority waits longer than this member. A command that is applied here then
     /// still waits there, so it makes no room for another. Instead, the whole window is free again
@@ -48,7 +48,8 @@ pub(crate) struct Window {
     is_throttled: bool,
     /// When that last happened.
     renewed: Duration,
-    /// When the throttled window last grew. It grows again when the effect has been reported.
+    /// When the throttled window last grew. The majority reports the effect only after a round trip
+    /// plus its wait, so the window does not grow again before that.
     grown: Duration,
 }
 
@@ -143,7 +144,8 @@ impl Window {
         let now = context.now();
         let target = context.target_wait();
         let period = majority_wait.max(self.round_trip.min(target)).min(context.election_timeout());
-        if now + context.tick() <= self.renewed + period {
+        // The period ends at the nearest tick. Real ticks are always a little late.
+        if now + context.tick() / 2 <= self.renewed + period {
             return;
         }
         let before = self.size;
