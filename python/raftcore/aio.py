@@ -173,8 +173,8 @@ class Node:
     `wait_for_leader` is allowed if a leader is known. With your own `Storage`, a callback and
     `persist` never overlap, so a long callback also delays messages.
 
-    With `apply`, a node reports that it leads only when it has replayed its stored log. Its
-    callbacks, and the tasks that they start, see that at once.
+    With `apply`, a node reports that it leads only when it has replayed its stored log. But in
+    `apply`, and in a task that it starts, `is_leader` is true as soon as the node is elected.
 
     `recover_lost_quorum` makes this node the only member of its group when it starts, after the
     quorum was lost permanently: see `RawNode.recover_lost_quorum`.

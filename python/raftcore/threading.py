@@ -13,6 +13,7 @@ import os
 import threading
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator
 from concurrent.futures import Future
+from contextvars import Context
 from functools import partial
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, Self, TypeVar
@@ -407,7 +408,8 @@ class Node:
         with self._calls:
             queue, self._queue = self._queue, []
         for future, call in queue:
-            future.task = asyncio.create_task(future.run(call))
+            # The first caller may be `apply`. The others must not count as started by it.
+            future.task = asyncio.create_task(future.run(call), context=Context())
             if future.cancelled():
                 future.task.cancel()
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import threading
 import time
 
 import pytest
@@ -13,6 +14,7 @@ import raftcore as raft
 from raftcore import Message, aio
 from raftcore._core import applier
 from raftcore._core.node_log import NodeLog
+from raftcore.threading import Node as ThreadedNode
 
 # Long enough for a busy test machine.
 ELECTION_TICKS = 50
@@ -255,6 +257,21 @@ async def test_apply_sees_that_its_node_leads_during_the_replay():
     async with aio.Node(raft.Config(id=1), storage=storage, apply=apply, tick_seconds=TICK) as node:
         await until(lambda: node.is_leader)
         assert seen == [(True, raft.Role.LEADER, 1, 1)]
+
+
+def test_a_thread_waits_for_the_replay_although_apply_has_made_a_call_before_it():
+    def apply(entry):
+        if entry.index == 1:
+            node.read_index()
+            has_begun.set()
+        time.sleep(0.02)
+
+    has_begun, entries = threading.Event(), [raft.Entry(1, i, b"x") for i in range(1, 21)]
+    storage = raft.MemoryStorage(voters=[1], hard_state=raft.HardState(1, 1, 0), entries=entries)
+    with ThreadedNode(raft.Config(id=1), storage=storage, apply=apply, tick_seconds=TICK) as node:
+        assert has_begun.wait(10)
+        assert node.wait_for_leader(10) == 1
+        assert node.applied >= 20
 
 
 @run
