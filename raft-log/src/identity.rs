@@ -50,12 +50,12 @@ fn line(random: u128, LastFile { number, bytes, first_batch }: LastFile) -> Stri
     format!("{text}{:08x}\n", crc32c::crc32c(text.as_bytes()))
 }
 
-/// Writes a temporary file and renames it, so that a crash leaves the old or the new contents.
-fn replace(disk: &dyn Disk, line: &str) -> io::Result<Arc<dyn DiskFile>> {
+/// Writes a temporary file for the caller to rename, so that a crash leaves the old or the new
+/// contents.
+fn write_new(disk: &dyn Disk, line: &str) -> io::Result<Arc<dyn DiskFile>> {
     let file = disk.create(NEW_IDENTITY)?;
     file.write(0, line.as_bytes())?;
     file.sync()?;
-    disk.rename(NEW_IDENTITY, IDENTITY)?;
     Ok(file)
 }
 
@@ -63,7 +63,9 @@ impl Identity {
     /// Writes the identity file of a new folder.
     pub(crate) fn create(disk: &dyn Disk, last: LastFile) -> Result<(), Error> {
         let random = u128::from(disk.random()) << 64 | u128::from(disk.random());
-        let created = replace(disk, &line(random, last)).and_then(|_| disk.sync());
+        let created = write_new(disk, &line(random, last))
+            .and_then(|_| disk.rename(NEW_IDENTITY, IDENTITY))
+            .and_then(|()| disk.sync());
         created.map_err(|error| Error::io(IDENTITY, error))
     }
 
@@ -115,7 +117,9 @@ impl Identity {
         let line = line(self.random, last);
         let is_replaced = line.len() != self.bytes;
         if is_replaced {
-            self.file = replace(disk, &line).map_err(failed)?;
+            // This closes the old file first, because Windows may not replace a file that is open.
+            self.file = write_new(disk, &line).map_err(failed)?;
+            disk.rename(NEW_IDENTITY, IDENTITY).map_err(failed)?;
             self.bytes = line.len();
         } else {
             // An update in place needs neither free space nor a new file descriptor.

@@ -113,12 +113,11 @@ pub fn restore_backups(
         // Remove the new files while the data folder is still locked. Remove the folder itself only
         // after closing it, because some systems cannot remove a folder with open files.
         before.remove_new_files(&path);
-        let left = before.new_files(&path);
         drop(folder);
         // On Windows the lock file is left, because it cannot be removed while it is locked. So the
         // removal also fails if another process has locked it meanwhile.
         if cfg!(windows)
-            && let [lock] = &left[..]
+            && let [lock] = &before.new_files(&path)[..]
         {
             let _ = fs::remove_file(lock);
         }
