@@ -504,6 +504,7 @@ template <class Act> static std::string warnings_of(Act act)
     const int before = dup(STDERR_FILENO);
     dup2(fileno(file), STDERR_FILENO);
     act();
+    std::fflush(stderr); // Windows buffers it, unless it is a console.
     dup2(before, STDERR_FILENO);
     close(before);
     std::rewind(file);

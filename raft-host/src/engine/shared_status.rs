@@ -138,6 +138,7 @@ impl SharedStatus {
         lock(&self.0).engine.is_stalled = is_stalled;
     }
 
+    #[cfg(unix)] // Only the control socket asks.
     pub(crate) fn is_stalled(&self) -> bool {
         lock(&self.0).engine.is_stalled
     }

@@ -137,7 +137,9 @@ fn record(folder: &Path) -> Vec<Call> {
     std::fs::remove_file(trace).unwrap();
     let lines = whole_lines(&text);
     for above in folder.ancestors().skip(1) {
-        let path = above.to_str().unwrap().bytes();
+        // When the program opens the root directory, qemu opens the root of the emulated system.
+        let emulated = env::var("QEMU_LD_PREFIX").ok().filter(|_| above.parent().is_none());
+        let path = emulated.as_deref().or(above.to_str()).unwrap().bytes();
         let path: String = path.map(|byte| format!("\\x{byte:02x}")).collect();
         let syncs = |line: &String| line.contains(" fsync(") && line.contains(&format!("<{path}>"));
         assert!(lines.iter().any(syncs), "the directory {} was not synced", above.display());
