@@ -174,7 +174,7 @@ class Node:
     `persist` never overlap, so a long callback also delays messages.
 
     With `apply`, a node reports that it leads only when it has replayed its stored log. But in
-    `apply`, and in a task that it starts, `is_leader` is true as soon as the node is elected.
+    `apply` and `snapshot`, and in tasks that they start, `is_leader` is true once it is elected.
 
     `recover_lost_quorum` makes this node the only member of its group when it starts, after the
     quorum was lost permanently: see `RawNode.recover_lost_quorum`.

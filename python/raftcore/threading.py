@@ -13,7 +13,7 @@ import os
 import threading
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator
 from concurrent.futures import Future
-from contextvars import Context
+from contextvars import copy_context
 from functools import partial
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, Self, TypeVar
@@ -70,6 +70,8 @@ class _Future(Future[_Result]):
         self._only_waits = only_waits
         self._is_claimed = threading.Lock()
         self.task: asyncio.Task[None] | None = None
+        # The task gets its own caller's context, which tells whether that caller is a callback.
+        self._context = copy_context()
 
     def result(self, timeout: float | None = None) -> _Result:
         if not self.done():
@@ -408,8 +410,7 @@ class Node:
         with self._calls:
             queue, self._queue = self._queue, []
         for future, call in queue:
-            # The first caller may be `apply`. The others must not count as started by it.
-            future.task = asyncio.create_task(future.run(call), context=Context())
+            future.task = asyncio.create_task(future.run(call), context=future._context)
             if future.cancelled():
                 future.task.cancel()
 
