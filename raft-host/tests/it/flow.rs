@@ -107,7 +107,8 @@ fn a_read_waits_for_one_slow_command_of_each_distant_host() {
 fn a_distant_member_that_is_faster_than_the_majority_keeps_it_ready() {
     for millis in [21, 53, 103] {
         let (mut engines, mut calls) = (distant_group(), Vec::new());
-        engines.lateness = Duration::from_micros(300);
+        // With more, the ticks would drift to the end of a round, and be on time from there on.
+        engines.lateness = Duration::from_micros(50);
         let time = Duration::from_millis(millis);
         (1..=3)
             .for_each(|host| engines.set_apply_time(host, if host == 2 { time / 3 } else { time }));
