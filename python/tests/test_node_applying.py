@@ -2,6 +2,8 @@
 
 import asyncio
 import contextlib
+import contextvars
+import queue
 import threading
 import time
 
@@ -272,6 +274,21 @@ def test_a_thread_waits_for_the_replay_although_apply_has_made_a_call_before_it(
         assert has_begun.wait(10)
         assert node.wait_for_leader(10) == 1
         assert node.applied >= 20
+
+
+def test_the_callback_of_a_future_sees_the_context_variables_of_its_caller():
+    def apply(_):
+        has_callback.wait(10)
+
+    request = contextvars.ContextVar("request", default=None)
+    has_callback, seen = threading.Event(), queue.SimpleQueue()
+    storage = raft.MemoryStorage(voters=[1])
+    with ThreadedNode(raft.Config(id=1), storage=storage, apply=apply, tick_seconds=TICK) as node:
+        node.wait_for_leader(10)
+        request.set("the caller's")
+        node.propose(b"x").add_done_callback(lambda _: seen.put(request.get()))
+        has_callback.set()
+        assert seen.get(timeout=10) == "the caller's"
 
 
 @run
