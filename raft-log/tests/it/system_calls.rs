@@ -77,7 +77,8 @@ fn parse(line: &str, folder: &str) -> Option<Call> {
         "open" | "openat" if arguments.contains("O_TRUNC") => {
             Some(Call::Create(in_folder(text(0)?)?))
         }
-        "pwrite64" => {
+        // Where the kernel lacks pwritev2, glibc calls pwritev for a write without flags.
+        "pwrite64" | "pwritev" => {
             let (name, bytes) = (file()?, strings.into_iter().next()?);
             Some(Call::Write { name, offset: last_number(arguments)?, bytes, is_synced: false })
         }
@@ -122,7 +123,7 @@ fn record(folder: &Path) -> Vec<Call> {
         .args(["-f", "-y", "-xx", "-s", "100000000", "-o"])
         .arg(&trace)
         .arg("-e")
-        .arg("trace=/^open,write,pwrite64,pwritev2,/^rename,/^unlink,fsync,fdatasync,ftruncate")
+        .arg("trace=/^open,write,/^pwrite,/^rename,/^unlink,fsync,fdatasync,ftruncate")
         .args(command_line(env::args_os().next().unwrap()))
         .args([
             "--exact",

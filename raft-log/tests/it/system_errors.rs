@@ -31,7 +31,8 @@ fn in_own_process(test: &str, launcher: &[&str], act: fn(&Path)) {
     fs::create_dir(&folder.0).unwrap();
     let output = Command::new(launcher[0])
         .args(&launcher[1..])
-        .args(command_line(env::current_exe().unwrap()))
+        // On i386 the tests are started by a loader, and `current_exe` would name that.
+        .args(command_line(env::args_os().next().unwrap()))
         .args(["--exact", "--nocapture", &format!("system_errors::{test}")])
         .env(FOLDER, &folder.0)
         .output()
