@@ -144,7 +144,7 @@ fn a_lack_of_descriptors_is_retryable() {
 #[test]
 fn interrupted_calls_are_repeated() {
     // Make strace interrupt every second invocation of each of these system calls.
-    let calls = "pwritev2,pwrite64,fallocate,fsync,fdatasync,flock,/^rename,/^unlink,/^mkdir";
+    let calls = "/^pwrite,fallocate,fsync,fdatasync,flock,/^rename,/^unlink,/^mkdir";
     let (trace, inject) =
         (format!("trace={calls}"), format!("inject={calls}:error=EINTR:when=1+2"));
     let launcher = ["strace", "-f", "-o", "/dev/null", "-e", &trace, "-e", &inject];
