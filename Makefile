@@ -87,7 +87,7 @@ test-all: ### all tests with fixed seeds: those of .ci/run, then test-long
 	tools/test.py --setup --rest
 	tools/test.py --setup --long
 
-test-platforms: ### build and test for Windows, macOS, musl, ARM and others: under 45 minutes
+test-platforms: ### build and test for Windows, macOS, musl, ARM and others: about an hour
 	tools/setup platforms
 	tools/platforms/run
 
