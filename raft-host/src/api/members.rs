@@ -154,7 +154,8 @@ impl Group {
     /// Fails with the same errors as [`propose`](Self::propose). The call is also rejected if
     /// `host` is not a member, or if a majority of the remaining voters would not be live. If the
     /// member to remove is ready (see `is_ready` in its status), a majority of the remaining voters
-    /// must also be ready.
+    /// must also be ready. If the member is not live and its host has been added again, the removal
+    /// waits for that majority instead.
     pub fn remove_member(&self, host: u64) -> Result<(), Error> {
         blocking(|| self.remove_member_async(host))
     }

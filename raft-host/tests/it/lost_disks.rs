@@ -3,8 +3,11 @@
 use std::time::Duration;
 
 use raftcore_host::{ErrorKind, FirstStart};
+use raftcore_log::SimDisk;
 
+use crate::engines::{Engines, TICK};
 use crate::operator::IN_VAIN;
+use crate::pair::ELECTION_TIMEOUT;
 use crate::support::{Cluster, wait_for};
 
 /// Returns a cluster whose group began with only host 1, and has grown to three members.
@@ -142,4 +145,27 @@ fn errors_give_advice_for_one_lost_disk_and_for_a_lost_majority() {
     wait_for("an error that recommends `recover_lost_quorum`", || {
         impatient.read("").is_err_and(|error| error.reason.contains("recover_lost_quorum"))
     });
+}
+
+#[test]
+fn a_short_loss_of_the_majority_does_not_cancel_the_repair_of_a_lost_member() {
+    for ticks in 0..30 {
+        let mut engines = Engines::founded(3);
+        engines.stop(3);
+        engines.disks.insert(3, SimDisk::new(33));
+        engines.start(3);
+        // Host 2 lags, so the removal of the lost member has to wait.
+        engines.hang(2, true);
+        engines.write(1, "a");
+        engines.run(2 * ELECTION_TIMEOUT);
+        engines.add_member(1, 3);
+        engines.run(ticks * TICK);
+        engines.stop(2);
+        engines.run(3 * ELECTION_TIMEOUT);
+        engines.start(2);
+        engines.run(10 * ELECTION_TIMEOUT);
+        let members = &engines.status(1).members;
+        let voters: Vec<_> = members.iter().filter(|it| it.is_voter).map(|it| it.member).collect();
+        assert_eq!(voters, [1, 2, 4], "host 2 stopped after {ticks} ticks");
+    }
 }

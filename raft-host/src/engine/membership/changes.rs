@@ -116,6 +116,10 @@ impl Situation<'_> {
                 // to refuse it, and no order among removals. So leave it pending there, and try the
                 // next one.
                 Err(_) if self.version < Version::TWO => {}
+                // A refusal would also cancel an `add_member` that has succeeded, so keep waiting.
+                // This member is not live, so the group can commit only with a majority of the
+                // others, and then the removal goes ahead. With a live one, the wait might not end.
+                Err(_) if self.is_absent_and_added_again(member) => return None,
                 Err(reason) => {
                     let refusal = Decision::RefuseRemoval { member: member.id, reason };
                     return self.is_removal_overdue.then_some(Step::Decide(refusal));
@@ -123,6 +127,11 @@ impl Situation<'_> {
             }
         }
         None
+    }
+
+    /// Whether `leaving` is not live, and a new member on its host waits to take its place.
+    fn is_absent_and_added_again(&self, leaving: &Member) -> bool {
+        !(self.facts)(leaving).has_last_step && self.members.staying(leaving.host).is_some()
     }
 
     /// Checks that a majority of the remaining voters would be live after `leaving` is removed.
@@ -199,6 +208,17 @@ mod tests {
     /// Returns the next membership step that member 1 plans as the leader of three voters.
     /// `removals` lists the hosts whose removal was requested, and `down` the hosts that are down.
     fn step(removals: &[u64], down: &[u64], is_removal_overdue: bool) -> Option<Step> {
+        step_after_adding(removals, &[], down, &[], is_removal_overdue)
+    }
+
+    /// As `step`, with the hosts that are added after those requests, and the hosts that lag.
+    fn step_after_adding(
+        removals: &[u64],
+        additions: &[u64],
+        down: &[u64],
+        behind: &[u64],
+        is_removal_overdue: bool,
+    ) -> Option<Step> {
         let version = Version::TWO;
         let mut members = Members::founded(3);
         let configuration = voters(1..=3);
@@ -206,9 +226,16 @@ mod tests {
         for host in removals {
             members.remove(version, HostId(*host)).unwrap();
         }
+        for host in additions {
+            members.add(version, HostId(*host), None);
+        }
         let facts = |member: &Member| {
             let is_up = !down.contains(&member.host.0);
-            let health = if is_up { Health::Healthy } else { Health::Down };
+            let health = match is_up {
+                true if behind.contains(&member.host.0) => Health::Behind,
+                true => Health::Healthy,
+                false => Health::Down,
+            };
             Facts {
                 health,
                 has_last_step: is_up,
@@ -247,5 +274,15 @@ mod tests {
             panic!("no refusal");
         };
         assert!(member == MemberId(2) && reason.contains("[3]"), "{reason}");
+    }
+
+    #[test]
+    fn an_overdue_removal_keeps_waiting_only_if_its_member_is_down_and_was_added_again() {
+        let is_refusal = |step| matches!(step, Some(Step::Decide(Decision::RefuseRemoval { .. })));
+        assert_eq!(step_after_adding(&[3], &[3], &[2, 3], &[], true), None);
+        assert_eq!(step_after_adding(&[3, 2], &[3], &[2, 3], &[], true), None, "in their order");
+        assert!(is_refusal(step_after_adding(&[3], &[3], &[2], &[], true)));
+        assert!(is_refusal(step_after_adding(&[3], &[3], &[2], &[3], true)));
+        assert!(is_refusal(step(&[3], &[2, 3], true)));
     }
 }
