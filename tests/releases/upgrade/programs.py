@@ -11,7 +11,7 @@ from collections.abc import Callable
 from functools import cache, partial
 from pathlib import Path
 
-from built import LIBRARY, rust_libraries
+from built import INSTALLED, LIBRARY, rust_libraries
 from processes import OWN_NETWORK
 from releases import ROOT, since, sources
 
@@ -25,7 +25,7 @@ SHARED_BUILD = {
     "CARGO_PROFILE_DEV_DEBUG": "false",
 }
 
-SOURCES = {".c", ".cpp", ".go", ".h", ".html", ".py", ".rs"}
+SOURCES = {".c", ".cpp", ".go", ".h", ".hpp", ".html", ".py", ".rs"}
 C_COMMENT = r"(?ms)^/\*.*?\*/"
 COMMENTS = {".c": C_COMMENT, ".h": C_COMMENT, ".rs": r"(?m)^//.*\n"}
 
@@ -191,6 +191,14 @@ def play_member(release: str, path: str) -> None:
     run(sys.executable, HERE / "core_example.py", test, *build(release, path))
 
 
+def play_with_cmake(release: str, path: str) -> None:
+    """Builds a CMake project against the installed library, and runs the project's own tests."""
+    source, folder = find(sources(release), path), output(release, path)
+    run("cmake", "-S", source, "-B", folder, f"-DCMAKE_PREFIX_PATH={INSTALLED}")
+    run("cmake", "--build", folder)
+    run("ctest", "--output-on-failure", "--no-tests=error", folder=folder)
+
+
 ADDRESSES = "127.0.0.1:7101 127.0.0.1:7102 127.0.0.1:7103"
 DEMO = "examples/core/demo"
 SERVICES = ("examples/core/kv-c", "examples/core/kv-go/main.go", "examples/core/kv-python/main.py")
@@ -207,6 +215,9 @@ PROGRAMS: dict[str, Callable[[str, str], None]] = {
     "raft-core/examples/durable.rs": play_to_its_end,
     "raft-core/examples/membership.rs": play_to_its_end,
     "raft-log/examples/durable.rs": play_to_its_end,
+    "examples/host/first.cpp": partial(
+        play_dialogue, members=3, arguments="{id}", line="tea\ntea", answer="2"
+    ),
     "examples/host/first.py": partial(
         play_dialogue, members=3, arguments="{id}", line="tea", answer="1 ['tea']"
     ),
@@ -246,6 +257,7 @@ PROGRAMS: dict[str, Callable[[str, str], None]] = {
         line="PUT /keys/tea",
         answer="green",
     ),
+    "examples/host/store-rocksdb": play_with_cmake,
     "examples/host/tutorial/tally.py": play_tally,
     "examples/host/tutorial/tally2.py": play_tally,
 }
@@ -270,6 +282,7 @@ IN_OTHER_PARTS = {
     "examples/host/sql.py": "tests/host/examples",
     "examples/host/store-axum/src/main.rs": "tests/host/examples",
     "examples/host/store-go/main.go": "tests/host/examples",
+    "examples/host/store-rocksdb": "tests/host/examples",
     "examples/host/tutorial/tally.py": "tests/guide",
     "examples/host/tutorial/tally2.py": "tests/guide",
     "raft-core/examples/cluster.rs": "rust",
