@@ -28,7 +28,7 @@ impl Partial {
     }
 
     pub(crate) fn folder(target: &Path) -> Result<Self> {
-        Ok(Self::new(target, |path| fs::create_dir(path))?.0)
+        Ok(Self::new(target, raftcore_log::create_private_folder)?.0)
     }
 
     fn new<T>(target: &Path, make: impl FnOnce(&Path) -> io::Result<T>) -> Result<(Self, T)> {

@@ -94,7 +94,9 @@ pub use crate::fork::CloseOnFork;
 pub use crate::inspect::inspect_disk;
 pub use crate::inspect::{GroupReport, Report, inspect};
 #[doc(hidden)]
-pub use crate::platform::{CONTROL_FILE, REPLAY_FILE, is_in_use, sync_path};
+pub use crate::platform::{
+    CONTROL_FILE, REPLAY_FILE, create_private_folder, is_in_use, private_file_options, sync_path,
+};
 #[doc(hidden)]
 pub use crate::process::this_process;
 pub use crate::sim::{PowerLoss, SimDisk};

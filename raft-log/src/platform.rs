@@ -96,9 +96,27 @@ pub(crate) fn is_exhaustion(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::OutOfMemory || system::is_out_of_descriptors(error)
 }
 
+/// Options with which a new file gives other users no rights. The umask decides those of the
+/// owner's Unix group. A file that exists keeps its mode.
+pub fn private_file_options() -> OpenOptions {
+    #[cfg_attr(not(unix), allow(unused_mut, reason = "only Unix has modes"))]
+    let mut options = OpenOptions::new();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o660);
+    options
+}
+
+/// Creates a folder that gives other users no rights, like [`private_file_options`].
+pub fn create_private_folder(path: &Path) -> io::Result<()> {
+    let builder = &mut fs::DirBuilder::new();
+    #[cfg(unix)]
+    std::os::unix::fs::DirBuilderExt::mode(builder, 0o770);
+    builder.create(path)
+}
+
 /// The options for opening the lock file. Only a writer creates it.
 fn lock_options(writes: bool) -> OpenOptions {
-    let mut options = OpenOptions::new();
+    let mut options = private_file_options();
     options.read(!writes).write(writes).create(writes).truncate(false);
     options
 }
@@ -235,7 +253,7 @@ fn create_folder(path: &Path) -> io::Result<()> {
         return Ok(());
     }
     path.parent().filter(|parent| *parent != Path::new("")).map_or(Ok(()), create_folder)?;
-    match retry(|| fs::create_dir(path)) {
+    match retry(|| create_private_folder(path)) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(error),
         _ => Ok(()),
     }
@@ -259,7 +277,7 @@ impl Disk for RealDisk {
 
     fn create(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
         self.process.check()?;
-        self.file(name, OpenOptions::new().read(true).write(true).create(true).truncate(true))
+        self.file(name, private_file_options().read(true).write(true).create(true).truncate(true))
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {

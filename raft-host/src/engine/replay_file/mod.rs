@@ -20,7 +20,7 @@ use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
 use raftcore::Index;
-use raftcore_log::REPLAY_FILE;
+use raftcore_log::{REPLAY_FILE, private_file_options};
 
 use crate::types::lock;
 use slot::{SLOT_BYTES, Slot, encode_start};
@@ -69,7 +69,7 @@ impl ReplayFile {
         let path = folder.canonicalize().ok()?.join(REPLAY_FILE);
         let suspects = read_suspects(folder, start.wrapping_sub(1));
         let _ = fs::remove_file(&path);
-        let mut file = File::create_new(&path).ok()?;
+        let mut file = private_file_options().write(true).create_new(true).open(&path).ok()?;
         let _ = file.write_all(&encode_start(start));
         let mut state =
             State { file, slots: BTreeMap::new(), on_trial: Vec::new(), stepped: Duration::ZERO };
