@@ -15,6 +15,12 @@ use crate::types::event::Event;
 use crate::types::metrics::Metrics;
 use crate::types::state_machine::StateMachine;
 
+/// A peer's certificate. The engine keeps it, because the peer's host can get an address later.
+pub trait Certificate: std::fmt::Debug + Send {
+    /// Whether the certificate is valid for the name or IP address in `address`.
+    fn covers(&self, address: &str) -> bool;
+}
+
 /// The services that the engine needs besides the disk: network, clocks, callers, and a worker for
 /// slow jobs.
 pub trait Environment {
@@ -40,6 +46,12 @@ pub trait Environment {
     fn check_identity(&mut self, connection: u64, addresses: &[&str]) -> Result<(), String> {
         let _ = (connection, addresses);
         Ok(())
+    }
+
+    /// The certificate of a connection's peer. The default is `None`: peers are not authenticated.
+    fn certificate(&mut self, connection: u64) -> Option<Box<dyn Certificate>> {
+        let _ = connection;
+        None
     }
 
     /// Reports that the peer of a connection is a raftcore host: its handshake frame has passed all

@@ -11,7 +11,7 @@ use super::names::Dial;
 use super::sockets::Sockets;
 use super::task::Task;
 use super::{Input, Link, workers};
-use crate::engine::{Done, Engine, Environment, Job, Operation, Request};
+use crate::engine::{Certificate, Done, Engine, Environment, Job, Operation, Request};
 use crate::types::error::Answer;
 use crate::types::event::Event;
 use crate::types::metrics::Metrics;
@@ -66,6 +66,10 @@ impl Environment for System {
 
     fn check_identity(&mut self, connection: u64, addresses: &[&str]) -> Result<(), String> {
         self.sockets.check_identity(connection, addresses)
+    }
+
+    fn certificate(&mut self, connection: u64) -> Option<Box<dyn Certificate>> {
+        Some(Box::new(self.sockets.certificate(connection)?))
     }
 
     fn on_identified(&mut self, connection: u64) {

@@ -41,6 +41,7 @@ impl Setup {
             return Err(Error::misuse(defects.swap_remove(0)));
         }
         defects.extend(loopback_warning);
+        defects.extend(identity.as_ref().and_then(Identity::revocation_warning));
         Ok(Self { options, listen, identity, warnings: defects })
     }
 }

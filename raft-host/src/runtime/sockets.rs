@@ -16,7 +16,7 @@ use super::connection::{Connection, Origin};
 use super::listener::Listener;
 use super::names::{self, Dial, Names, Resolved};
 use super::stream::{Broken, Stream};
-use super::tls::{self, Identity};
+use super::tls::{Identity, PeerCertificate};
 use super::warnings::Warnings;
 use super::{Input, Link};
 use crate::engine::Engine;
@@ -294,17 +294,21 @@ impl Sockets {
         }
     }
 
+    /// What the peer of a connection has presented. `None` without TLS.
+    pub(super) fn certificate(&self, number: u64) -> Option<PeerCertificate> {
+        self.identity.as_ref()?;
+        let open = self.connections.get(&number).and_then(|it| it.stream.tls.as_ref());
+        let session = open.or_else(|| self.ended_sessions.get(&number));
+        Some(PeerCertificate::of(session.map(AsRef::as_ref)))
+    }
+
     /// Checks that the peer has presented a certificate for one of these addresses.
     pub(super) fn check_identity(&mut self, number: u64, addresses: &[&str]) -> Result<(), String> {
-        let mut open = self.connections.get_mut(&number);
-        open.iter_mut().for_each(|connection| connection.is_listed = true);
-        if self.identity.is_none() {
-            return Ok(());
+        if let Some(connection) = self.connections.get_mut(&number) {
+            connection.is_listed = true;
         }
-        let session = open.and_then(|connection| connection.stream.tls.as_ref());
-        let session = session.or_else(|| self.ended_sessions.get(&number));
-        let session = session.ok_or("the connection has ended")?;
-        tls::check_peer(session, addresses).inspect_err(|cause| {
+        let Some(certificate) = self.certificate(number) else { return Ok(()) };
+        certificate.check(addresses).inspect_err(|cause| {
             self.warn(&format!("a host that claims to be at {}: {cause}", addresses.join(" or ")));
         })
     }

@@ -80,6 +80,19 @@ fn pem_files_reformatted_by_editors_and_shells_are_accepted() {
 }
 
 #[test]
+fn a_revocation_list_causes_a_warning_at_the_start_and_at_a_renewal() {
+    for is_renewal in [false, true] {
+        let site = Site::new();
+        let running = is_renewal.then(|| site.open().unwrap());
+        let list = "-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n";
+        fs::write(&site.tls.authority, site.authority.certificate.pem() + list).unwrap();
+        let _host = running.unwrap_or_else(|| site.open().unwrap());
+        assert!(site.shows(&site.issued.0));
+        site.cluster.wait_for_event("authority.pem: the revocation list is ignored");
+    }
+}
+
+#[test]
 fn der_files_are_accepted() {
     let site = Site::new();
     fs::write(&site.tls.authority, site.authority.certificate.der()).unwrap();

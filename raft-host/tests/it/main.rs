@@ -51,6 +51,7 @@ mod skips;
 mod slow;
 mod snapshots;
 mod space;
+mod strangers;
 mod support;
 mod survivor_states;
 mod survivors;

@@ -216,6 +216,7 @@ impl Engine {
         self.continue_transfers(env);
         if std::mem::take(&mut self.context.have_members_changed) && self.stopped.is_none() {
             self.context.peers.directory.refresh();
+            self.disconnect_strangers(env);
             self.context.peers.dial(self.context.now());
         }
         self.continue_closing(env);
@@ -226,6 +227,12 @@ impl Engine {
         self.check_invariants();
     }
 
+    fn disconnect_strangers(&mut self, env: &mut dyn Environment) {
+        for connection in self.context.peers.recheck_certificates() {
+            self.close(connection, "its certificate covers none of the host's addresses", env);
+        }
+    }
+
     fn tick(&mut self, env: &mut dyn Environment) {
         // Missed ticks are skipped rather than replayed, so that messages that arrived meanwhile
         // are handled first.
@@ -234,6 +241,7 @@ impl Engine {
         if !due.is_zero() && now > due + self.context.election_timeout() {
             self.context.resumed = Some(now);
         }
+        self.disconnect_strangers(env);
         for (connection, reason) in self.context.peers.tick(self.context.clocks, self.leads()) {
             self.close(connection, &reason, env);
         }

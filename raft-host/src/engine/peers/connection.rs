@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 
+use crate::engine::environment::Certificate;
 use crate::engine::formats::Version;
 use crate::engine::formats::records::Incarnation;
 use crate::engine::ids::{Endpoint, HostId};
@@ -43,7 +44,10 @@ pub(super) struct Connection {
     /// The host and the address that this side has dialed; `None` if it accepted the connection.
     pub(super) dialed: Option<(HostId, String)>,
     pub(super) is_for_snapshot: bool,
-    /// Whether the peer's certificate covered none of its known addresses. See `Peers::is_joining`.
+    /// The peer's certificate, from its `Hello` on. `None` without TLS.
+    pub(super) certificate: Option<Box<dyn Certificate>>,
+    /// Whether the peer was accepted although its certificate has covered none of its addresses so
+    /// far: none was known, or this host was joining. See `Peers::recheck_certificates`.
     pub(super) is_unverified: bool,
     pub(super) phase: Phase,
     pub(super) input: BytesMut,
@@ -69,6 +73,7 @@ impl Connection {
             phase: if dialed.is_some() { Phase::Dialing } else { Phase::AwaitsHello },
             dialed,
             is_for_snapshot,
+            certificate: None,
             is_unverified: false,
             input: BytesMut::new(),
             output: BytesMut::new(),
@@ -88,6 +93,11 @@ impl Connection {
                 *buffer = BytesMut::new();
             }
         }
+    }
+
+    /// Whether the peer's certificate is valid for this address. Always true without TLS.
+    pub(super) fn covers(&self, address: &str) -> bool {
+        self.certificate.as_ref().is_none_or(|certificate| certificate.covers(address))
     }
 
     pub(super) const fn remote(&self) -> Option<&Remote> {

@@ -314,17 +314,16 @@ impl Directory {
         self.peers.get(&host)?.named()
     }
 
-    /// Returns a connection over which `route.host` could join the group as a new member. If set,
+    /// The connections over which `route.host` could join the group as a new member. If set,
     /// `route.folder` is the data folder of the group's existing member on that host. A connection
     /// to a host that still uses this folder is skipped, because that host is already a member.
-    /// Prefers the connection to `address`, and otherwise the most recently opened connection.
-    pub(crate) fn joining_link(&self, route: Route, address: Option<&str>) -> Option<&Link> {
-        let peer = self.peers.get(&route.host)?;
+    /// The connection to `address` comes first, and then the most recently opened ones.
+    pub(crate) fn joining_links(&self, route: Route, address: Option<&str>) -> Vec<&Link> {
+        let Some(peer) = self.peers.get(&route.host) else { return Vec::new() };
         let at_address = peer.addresses.iter().find(|known| Some(&*known.text) == address);
         let others = peer.links.iter().rev().filter(|link| link.connection.is_some());
-        let mut all =
-            at_address.and_then(|address| peer.link_at(address)).into_iter().chain(others);
-        all.find(|link| Some(link.folder) != route.folder)
+        let all = at_address.and_then(|address| peer.link_at(address)).into_iter().chain(others);
+        all.filter(|link| Some(link.folder) != route.folder).collect()
     }
 
     /// Whether this host has tried to reach the peer on `route` since this host started. That is

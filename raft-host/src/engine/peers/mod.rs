@@ -32,7 +32,7 @@ use super::ids::{ConnectionId, Endpoint, GroupTag, HostId, Route};
 use super::outbox::Outbox;
 use crate::types::error::{Error, ErrorKind};
 use connection::{Connection, Phase};
-use directory::Directory;
+use directory::{Directory, Link};
 use handshake::Local;
 use known::Known;
 pub(crate) use receive::{Received, Sender};
@@ -196,13 +196,36 @@ impl Peers {
                     "the peer is not reading, and the send buffer is full".to_owned(),
                 ));
             }
-            if connection.is_unverified && !self.is_joining {
-                return Some((id, "the certificate is checked again".to_owned()));
-            }
             (now > connection.last_heard + limit || self.is_spare(id, connection, now))
                 .then(|| (id, format!("no response within {limit:?}")))
         });
         unwanted.collect()
+    }
+
+    /// Checks the certificates of the unverified peers whose addresses are known by now. Returns
+    /// the connections to close.
+    pub(crate) fn recheck_certificates(&mut self) -> Vec<ConnectionId> {
+        let mut strangers = Vec::new();
+        if self.is_joining {
+            return strangers;
+        }
+        for (&id, connection) in self.connections.iter_mut().filter(|(_, it)| it.is_unverified) {
+            let Some(remote) = connection.remote() else { continue };
+            let addresses = self.directory.addresses(remote.host);
+            if addresses.iter().any(|address| connection.covers(address)) {
+                connection.is_unverified = false;
+            } else if !addresses.is_empty() {
+                strangers.push(id);
+            }
+        }
+        strangers
+    }
+
+    /// Whether the peer on `link` may join as a member with this address: it is connected, and its
+    /// certificate covers the address. One for another address of the same host is not enough.
+    pub(crate) fn may_join(&self, link: &Link, address: Option<&str>) -> bool {
+        let connection = link.connection.and_then(|id| self.connections.get(&id));
+        connection.is_some_and(|it| address.is_none_or(|address| it.covers(address)))
     }
 
     /// Whether this host should close a redundant connection, because another connection to the

@@ -190,13 +190,17 @@ impl Peers {
         let host = hello.host;
         let addresses = self.directory.addresses(host);
         // Check the peer's certificate against the addresses known for that host. Skip the check if
-        // no address is known. Such a peer can only invite this host to a group, and cannot act as
-        // a member.
-        if !addresses.is_empty()
-            && let Err(reason) = env.check_identity(id.0, &addresses)
-        {
-            let connection = self.connections.get_mut(&id).filter(|_| self.is_joining);
-            connection.ok_or(Refusal::Certificate { host, reason })?.is_unverified = true;
+        // no address is known, because such a peer may want to invite this host to a group.
+        let mut is_unverified = addresses.is_empty();
+        if !is_unverified && let Err(reason) = env.check_identity(id.0, &addresses) {
+            if !self.is_joining {
+                return Err(Refusal::Certificate { host, reason });
+            }
+            is_unverified = true;
+        }
+        if let Some(connection) = self.connections.get_mut(&id) {
+            connection.certificate = env.certificate(id.0);
+            connection.is_unverified = is_unverified;
         }
         if !self.directory.contains(host) && self.known.count() >= MAX_KNOWN_HOSTS {
             return Err(Refusal::TooManyHosts(host));

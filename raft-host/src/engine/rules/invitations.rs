@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use super::view::GroupView;
 use crate::engine::formats::Version;
 use crate::engine::ids::{Endpoint, FolderId, MemberId, Route};
+use crate::engine::peers::Peers;
 use crate::engine::peers::directory::Directory;
 use crate::engine::state::members::{Member, Members};
 use crate::types::status::Health;
@@ -51,25 +52,39 @@ impl Invitations {
     /// invitation. So does a host that has lost its data folder, once `add_member` is called for it
     /// again. A new member on that host then replaces the old one. Until that call, the lost folder
     /// causes only a warning.
-    pub(crate) fn tick(&mut self, group: &GroupView<'_>, directory: &Directory) -> Vec<Action> {
+    pub(crate) fn tick(&mut self, group: &GroupView<'_>, peers: &Peers) -> Vec<Action> {
+        let directory = &peers.directory;
         let state = &group.applied.state;
         let staying = group.members.iter().filter(|it| !it.is_own && it.member.leaving.is_none());
         let actions = staying.filter_map(|view| {
             let member = view.member;
             let host = member.host;
-            let link = directory.joining_link(member.route(), member.address.as_deref())?;
+            let address = member.address.as_deref();
+            let links = directory.joining_links(member.route(), address);
+            if links.is_empty() {
+                return None;
+            }
             let is_new = member.folder.is_none() && !view.is_voter;
             let is_replaced =
                 member.may_be_replaced && !self.is_connected(member.id, view.route, directory);
             if !is_new && !is_replaced || state.members.has_predecessor(member) {
                 let cure = cure_for_lost(state.version, member);
-                (view.health == Health::Lost).then(|| {
+                return (view.health == Health::Lost).then(|| {
                     Action::Warn(format!(
                         "host {host} runs on another folder than the group has recorded for it, \
                          and does not count as a member. If its disk was lost, {cure}"
                     ))
-                })
-            } else if link.version >= Version::TWO {
+                });
+            }
+            let Some(link) = links.into_iter().find(|link| peers.may_join(link, address)) else {
+                return Some(Action::Warn(format!(
+                    "host {host} cannot join: the machine that is connected with this id has no \
+                     certificate for {}. Correct the address or the certificate, or stop that \
+                     machine",
+                    address?
+                )));
+            };
+            if link.version >= Version::TWO {
                 Some(Action::Invite(Endpoint { host, folder: link.folder }, member.id))
             } else if state.version >= Version::TWO {
                 Some(Action::Warn(format!(
@@ -150,14 +165,16 @@ impl Invitations {
     }
 
     /// The data folder on which the member's host offers to join, if the host is connected on it.
+    /// The certificate is checked again, because the address may have changed since the invitation.
     pub(crate) fn offered_folder(
         &self,
-        id: MemberId,
+        member: &Member,
         route: Route,
-        directory: &Directory,
+        peers: &Peers,
     ) -> Option<FolderId> {
-        let accepted = self.accepted.get(&id).copied();
-        let folder = accepted.or(route.folder.filter(|_| self.is_emptied(id)));
-        folder.filter(|_| directory.is_connected(Route { folder, ..route }))
+        let accepted = self.accepted.get(&member.id).copied();
+        let folder = accepted.or(route.folder.filter(|_| self.is_emptied(member.id)))?;
+        let link = peers.directory.link(Route { folder: Some(folder), ..route })?;
+        peers.may_join(link, member.address.as_deref()).then_some(folder)
     }
 }

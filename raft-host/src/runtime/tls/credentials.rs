@@ -123,6 +123,13 @@ impl Credentials {
         Ok(Self { contents, client, server, expiry, chain, roots, client_verifier })
     }
 
+    /// The warning for a revocation list in the authority's file.
+    pub(super) fn revocation_warning(&self, files: &Tls) -> Option<String> {
+        let cause = "the revocation list is ignored, so revoked certificates are still accepted: \
+                     to lock a host out, replace the authority";
+        pem::has_revocation_list(&self.contents.authority).then(|| in_file(&files.authority, cause))
+    }
+
     /// Checks this host's certificate as other hosts will: the dates, the chain, the server and
     /// client usages, and the name.
     pub(super) fn check(&self, files: &Tls, names: &[ServerName<'_>]) -> Result<(), String> {

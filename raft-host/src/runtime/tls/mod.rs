@@ -15,6 +15,7 @@ use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, ClientConnection, Connection, ServerConnection};
 
+use crate::engine::Certificate;
 use crate::types::address::Address;
 use crate::types::error::Error;
 use crate::types::paths;
@@ -60,9 +61,13 @@ impl Identity {
         self.credentials.check(&self.files, &self.names).err()
     }
 
+    pub(super) fn revocation_warning(&self) -> Option<String> {
+        self.credentials.revocation_warning(&self.files)
+    }
+
     /// Reloads the TLS files if their contents have changed. Modification times are ignored,
-    /// because some tools preserve them. Returns a warning if the new files are rejected, or if
-    /// other hosts would refuse the new certificate.
+    /// because some tools preserve them. Returns a warning if the new files are rejected, if
+    /// other hosts would refuse the new certificate, or if the files have a revocation list.
     pub(super) fn renew(&mut self) -> Option<String> {
         let failed = |cause| {
             Some(format!("the TLS files cannot be renewed, the previous ones stay in use: {cause}"))
@@ -85,7 +90,7 @@ impl Identity {
             checked => {
                 self.credentials = renewed;
                 self.refused = None;
-                checked.err()
+                checked.err().or_else(|| self.revocation_warning())
             }
         }
     }
@@ -130,10 +135,27 @@ fn verify_names(
     result.unwrap_or_else(|| Err(CertificateError::NotValidForName.into()))
 }
 
-/// Checks that the peer's certificate is valid for a host with these addresses.
-pub(super) fn check_peer(connection: &Connection, addresses: &[&str]) -> Result<(), String> {
-    let shown = connection.peer_certificates().and_then(|chain| chain.first());
-    let names: Vec<_> = addresses.iter().filter_map(|address| name_in(address).ok()).collect();
-    verify_names(shown.ok_or("the peer presented no certificate")?, &names)
-        .map_err(|error| format!("its certificate {}", explain::certificate(&error)))
+/// The certificate that a peer has presented. Without one, the peer passes no check.
+#[derive(Debug)]
+pub(super) struct PeerCertificate(Option<CertificateDer<'static>>);
+
+impl PeerCertificate {
+    pub(super) fn of(session: Option<&Connection>) -> Self {
+        Self(session.and_then(|session| session.peer_certificates()?.first().cloned()))
+    }
+
+    /// Checks that the certificate is valid for a host with these addresses.
+    pub(super) fn check(&self, addresses: &[&str]) -> Result<(), String> {
+        let shown = self.0.as_ref().ok_or("the connection has ended, or has no certificate")?;
+        // The addresses that earlier releases have stored may have whitespace around them.
+        let names: Vec<_> = addresses.iter().filter_map(|it| name_in(it.trim()).ok()).collect();
+        verify_names(shown, &names)
+            .map_err(|error| format!("its certificate {}", explain::certificate(&error)))
+    }
+}
+
+impl Certificate for PeerCertificate {
+    fn covers(&self, address: &str) -> bool {
+        self.check(&[address]).is_ok()
+    }
 }

@@ -24,6 +24,11 @@ pub(super) fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>,
     }
 }
 
+/// Whether the file has a PEM section with a certificate revocation list (RFC 7468, section 6).
+pub(super) fn has_revocation_list(bytes: &[u8]) -> bool {
+    clean_text(bytes).is_some_and(|text| text.contains("-----BEGIN X509 CRL-----"))
+}
+
 /// The first private key in a file.
 pub(super) fn key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
     refuse_pkcs12(bytes)?;

@@ -18,8 +18,7 @@ use crate::engine::formats::decision::Decision;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{FolderId, MemberId, Route};
 use crate::engine::membership::changes::{Facts, Situation, Step};
-use crate::engine::peers::directory::Directory;
-use crate::engine::peers::{offset_of, tolerance};
+use crate::engine::peers::{Peers, offset_of, tolerance};
 use crate::engine::rules::invitations::{Action, Invitations, is_in_place};
 use crate::engine::rules::view::GroupView;
 use crate::engine::state::members::Member;
@@ -122,11 +121,11 @@ impl Running {
     pub(super) fn with_invitations<A: IntoIterator<Item = Action>>(
         &mut self,
         context: &mut Context,
-        decide: impl FnOnce(&mut Invitations, &GroupView<'_>, &Directory) -> A,
+        decide: impl FnOnce(&mut Invitations, &GroupView<'_>, &Peers) -> A,
     ) {
         let group = self.view(&self.applied, context);
         let Some(leadership) = &mut self.leadership else { return };
-        for action in decide(&mut leadership.invitations, &group, &context.peers.directory) {
+        for action in decide(&mut leadership.invitations, &group, &context.peers) {
             match action {
                 Action::Invite(to, member) => {
                     context.peers.send_to_group(to, self.tag, GroupFrame::Invite { member });
@@ -250,7 +249,7 @@ impl Running {
                 && member.id.progress_in(&status.progress).is_some_and(has_last_step),
             is_connected,
             supports: link.map(|link| (link.folder, link.version)),
-            invitee: leadership.invitations.offered_folder(member.id, route, directory),
+            invitee: leadership.invitations.offered_folder(member, route, &context.peers),
         }
     }
 
