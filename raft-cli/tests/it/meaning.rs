@@ -89,9 +89,10 @@ fn a_host_can_be_added_on_itself_by_its_name() {
 fn a_host_does_not_report_that_it_runs_at_another_address() {
     let site = Site::started(1);
     let other = site.address(1).replace("127.0.0.1", "127.0.0.2");
-    for line in [&*format!("add 1 1 {other} --wait"), "replace 1 1 1 localhost:9"] {
-        site.expect(4, &format!("members {line}")).says("host 1 runs at");
+    for address in [&other, "localhost:9"] {
+        site.expect(4, &format!("members add 1 1 {address} --wait")).says("host 1 runs at");
     }
+    site.expect(2, "members replace 1 1 1 localhost:9").says("on another member");
 }
 
 #[test]

@@ -193,8 +193,9 @@ pub unsafe extern "C" fn raftcore_group_wait_until_voter_async(
 
 /// Replaces the member old_host with new_host: adds new_host, waits until it is a voter, and
 /// removes old_host. If new_host takes over the address of old_host, the removal comes first.
-/// old_host and new_host may be the same id, to replace a host that has lost its disk. timeout_ms
-/// covers all steps, so allow time to transfer a large state; 0 selects the host's default timeout.
+/// old_host and new_host may be the same id, to replace another host that has lost its disk.
+/// timeout_ms covers all steps, so allow time to transfer a large state; 0 selects the host's
+/// default timeout.
 ///
 /// Fails as raftcore_group_add_member and raftcore_group_remove_member do. After
 /// RAFTCORE_ERR_OUTCOME_UNKNOWN the call can be repeated; it resumes at the step that it had

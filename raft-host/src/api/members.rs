@@ -224,8 +224,8 @@ impl Group {
     /// Replaces the member `old` with the host `new`: adds `new` in the role of `old`, waits until
     /// the machine at `address` has that role, and removes `old` once `new` has the state. If `new`
     /// takes over the address of `old`, the removal comes first. `old` and `new` may be the same
-    /// host, if its disk was lost. The timeout covers all steps, so allow time for transferring a
-    /// large state.
+    /// host, if its disk was lost, but not this host. The timeout covers all steps, so allow time
+    /// for transferring a large state.
     ///
     /// # Errors
     /// Fails with the same errors as [`add_member`](Self::add_member) and
@@ -262,6 +262,13 @@ impl Group {
     fn check_replacement(&self, old: u64, new: u64, address: &str) -> Result<(), Error> {
         [old, new].into_iter().try_for_each(check_host_id)?;
         self.parse_address(new, address)?;
+        // This host would wait for itself, and cannot always tell that the address is not its own.
+        if old == new && new == self.link.host {
+            return Err(Error::misuse(format!(
+                "host {old} cannot replace itself under the same id: stop the old machine, and \
+                 make the call on another member"
+            )));
+        }
         if self.status().members.is_empty() {
             let reason =
                 "this host does not know the members yet: make the call on a host that is a member";

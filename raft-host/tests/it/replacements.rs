@@ -80,6 +80,16 @@ fn calling_replace_member_with_invalid_arguments_changes_nothing() {
 }
 
 #[test]
+fn a_host_refuses_to_be_replaced_under_its_own_id_and_proposes_nothing() {
+    let cluster = Cluster::founded(&[1]);
+    let name = cluster.addresses[&1].replace("127.0.0.1", "localhost");
+    let error = cluster.group(1).replace_member(1, 1, &name).unwrap_err();
+    assert!(error.kind == ErrorKind::Misuse && error.reason.contains("another member"), "{error}");
+    cluster.write(1, "b");
+    assert_ne!(cluster.member(1, 1).unwrap().address, name);
+}
+
+#[test]
 fn waiting_for_a_new_voter_succeeds_only_once_the_local_status_lists_it() {
     let mut cluster = Cluster::founded(&[1, 2]);
     cluster.add_address(3);
