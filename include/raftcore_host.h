@@ -191,7 +191,8 @@ typedef raftcore_status (*raftcore_persist_fn)(void *user_data, raftcore_slice m
 
 /// Returns the time at which the host should next call on_deadline, in microseconds since 1970, or
 /// 0 for never. The result must depend on the state alone. The host calls this function after each
-/// batch of commands, and after restore.
+/// batch of commands, and after restore. It must not change the state, because batches differ
+/// between members.
 typedef uint64_t (*raftcore_next_deadline_fn)(void *user_data);
 
 /// Handles all of the state machine's timers that are due by the time at->time_us. Afterwards

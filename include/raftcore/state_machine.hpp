@@ -138,7 +138,7 @@ public:
     virtual std::function<void(std::ostream &)> freeze() const { return {}; }
 
     /// Returns the time since 1970 at which the host should next call `on_deadline`. The result
-    /// must depend only on the replicated state.
+    /// must depend only on the replicated state, and the call must not change that state.
     virtual std::optional<std::chrono::microseconds> next_deadline() const noexcept { return {}; }
     /// The state machine's timer callback: handles all work that is due at `at.time`. Afterwards
     /// `next_deadline` should return a later time. The host calls `on_deadline` at the same

@@ -104,6 +104,24 @@ def test_a_state_machine_timer_fires_once_and_not_early(host):
     assert group.read(lambda alarm: alarm.rung) == [(3, True)]
 
 
+@pytest.mark.parametrize("single_thread", [False, True])
+def test_a_replay_calls_next_deadline_after_the_same_commands(tmp_path, single_thread):
+    class Recording(Alarm):
+        def __init__(self):
+            super().__init__(0)
+            self.seen = set()
+
+        def next_deadline(self):
+            self.seen.add(self.due)
+
+    for commands in range(1, 20), []:
+        with raft.Host(tmp_path, single_thread=single_thread, **ALONE) as host:
+            group = host.group(alarm := Recording())
+            for number in commands:
+                alarm.set(number)
+            assert group.read(lambda alarm: set(alarm.seen)) == set(range(20))
+
+
 @pytest.mark.parametrize("due", ["soon", float("nan")])
 def test_an_invalid_next_deadline_result_stops_the_member(host, due):
     host.group(alarm := Alarm())

@@ -112,7 +112,8 @@ type Durable interface {
 type Timed interface {
 	// NextDeadline returns the time at which the host should next call OnDeadline, or the zero time
 	// for never. The result must depend on the state alone. The host calls NextDeadline after each
-	// batch of commands, and after Restore. A panic stops this member.
+	// batch of commands, and after Restore. It must not change the state, because batches differ
+	// between members. A panic stops this member.
 	NextDeadline() time.Time
 	// OnDeadline handles all timers that are due at at.Time. Afterwards NextDeadline must return a
 	// later time or the zero time. All members call OnDeadline at the same position in the sequence

@@ -49,6 +49,9 @@ func (p *pool) Apply(worker int, at At) (int, error) {
 }
 
 func (p *pool) NextDeadline() time.Time {
+	if p.mistake == "prune" {
+		maps.DeleteFunc(p.Waiting, func(worker int, _ bool) bool { return worker%2 == 0 })
+	}
 	if p.Expiry == 0 {
 		return time.Time{}
 	}
@@ -107,6 +110,7 @@ func TestSimulationFindsStateMachineBugs(t *testing.T) {
 	for mistake, report := range map[string]string{
 		"clock":   "state on member",
 		"order":   "command: 0\n  result on member",
+		"prune":   "`next_deadline` has changed the state",
 		"restore": "differs after it has restored the snapshot",
 	} {
 		err := runPool(t, simulatePool(t, 1, mistake))

@@ -116,7 +116,7 @@ class StateMachine:
         Like `at.time`, it is in seconds since 1970.
 
         The result of `next_deadline` must depend only on the state. The host calls this method
-        after each batch of commands.
+        after each batch of commands. Do not change the state in it.
         """
         return None
 

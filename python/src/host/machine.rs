@@ -269,6 +269,12 @@ impl StateMachine for Machine {
         self.deadline
     }
 
+    /// Python's `next_deadline` runs at the end of each batch, and released programs prune their
+    /// timers in it.
+    fn needs_equal_batches(&self) -> bool {
+        self.has_timers
+    }
+
     fn on_deadline(&mut self, at: Place) -> io::Result<()> {
         self.deadline = self.call(|py, object| {
             object.call_method1("_raftcore_on_deadline", (At::from(at),))?;

@@ -140,7 +140,8 @@ pub type raftcore_persist_fn = Option<
 
 /// Returns the time at which the host should next call on_deadline, in microseconds since 1970, or
 /// 0 for never. The result must depend on the state alone. The host calls this function after each
-/// batch of commands, and after restore.
+/// batch of commands, and after restore. It must not change the state, because batches differ
+/// between members.
 pub type raftcore_next_deadline_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void) -> u64>;
 

@@ -130,6 +130,10 @@ impl StateMachine for Confined<Box<dyn StateMachine>> {
         self.get_mut().set_format_version(version);
     }
 
+    fn needs_equal_batches(&self) -> bool {
+        self.get().needs_equal_batches()
+    }
+
     fn run_read_function(&self, read: Box<dyn FnOnce() + Send>) {
         self.get().run_read_function(read);
     }

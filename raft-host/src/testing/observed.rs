@@ -53,6 +53,10 @@ pub trait Subject: Send {
     }
 }
 
+/// A changed digest must repeat this often before `next_deadline` is blamed. One that depends on
+/// the random order of a small map often repeats by chance.
+const STABLE_DIGESTS: usize = 100;
+
 type Outcome = Result<Vec<u8>, ApplyError>;
 
 /// Wraps a state machine and reports its behaviour to the `Referee`, which compares the members.
@@ -68,6 +72,7 @@ pub struct Observed {
     index: u64,
     restored: Option<u64>,
     has_read: Cell<bool>,
+    has_had_deadline: Cell<bool>,
     /// The active state machine version.
     version: u32,
     has_own_digest: bool,
@@ -95,6 +100,7 @@ impl Observed {
             index: 0,
             restored: None,
             has_read: Cell::new(false),
+            has_had_deadline: Cell::new(false),
             version: 1,
             is_persisted: false,
         }
@@ -110,11 +116,33 @@ impl Observed {
     /// cannot be computed, fails the simulation and returns `None`. The digest is `None` if the
     /// state cannot be read now.
     fn look(&self) -> Option<(Option<Value>, Value)> {
+        let is_readable = self.is_persisted || !self.waits_for_persist();
+        let state = if is_readable { Some(self.digest()?) } else { None };
         let machine = self.subject.machine();
-        let deadline = || Value::new(format!("{:?}", machine.next_deadline()).as_bytes());
-        if self.waits_for_persist() && !self.is_persisted {
-            return Some((None, deadline()));
+        let deadline = machine.next_deadline();
+        self.has_had_deadline.set(self.has_had_deadline.get() || deadline.is_some());
+        // A second digest takes time, so spare it where `next_deadline` can do no harm.
+        if let Some(before) = &state
+            && self.has_had_deadline.get()
+            && !machine.needs_equal_batches()
+        {
+            self.check_unchanged_by_next_deadline(before);
         }
+        Some((state, Value::new(format!("{deadline:?}").as_bytes())))
+    }
+
+    fn check_unchanged_by_next_deadline(&self, before: &Value) {
+        let Some(after) = self.digest().filter(|after| after != before) else { return };
+        let has_failed = lock(&self.referee).verdict().is_err();
+        if !has_failed && (0..STABLE_DIGESTS).all(|_| self.digest().as_ref() == Some(&after)) {
+            let place = (self.member, self.index);
+            lock(&self.referee).on_changed_by_next_deadline(place, before, &after);
+        }
+    }
+
+    /// Returns the digest of the state, or fails the simulation.
+    fn digest(&self) -> Option<Value> {
+        let machine = self.subject.machine();
         let saved = || {
             let mut bytes = Vec::new();
             machine.save(&mut bytes).map(|()| bytes)
@@ -122,7 +150,7 @@ impl Observed {
         let own = || machine.state_digest().transpose();
         let digest = guarded(|| self.subject.digest().or_else(own).unwrap_or_else(saved));
         match digest.unwrap_or_else(|panic| Err(io::Error::other(panic.to_string()))) {
-            Ok(digest) => Some((Some(Value::new(&digest)), deadline())),
+            Ok(digest) => Some(Value::new(&digest)),
             Err(error) => {
                 let member = self.member;
                 let index = self.index;

@@ -223,6 +223,25 @@ impl Referee {
         self.fail(None, text);
     }
 
+    /// Reports that `next_deadline` modified the state of `member` after the command `index`.
+    pub(super) fn on_changed_by_next_deadline(
+        &mut self,
+        (member, index): (u64, u64),
+        before: &Value,
+        after: &Value,
+    ) {
+        let from = before.offset_of_difference(after);
+        let text = format!(
+            "`next_deadline` has changed the state of member {member} after command {index}\n  \
+             state before: {}\n  state after: {}\n  Each member calls it after batches of its own, \
+             so it must change nothing: remove outdated timers in `apply` and `on_deadline`.\n  \
+             If these states are equal and only their bytes differ, give the simulation a digest.",
+            before.show(from),
+            after.show(from)
+        );
+        self.fail(Some(index), text);
+    }
+
     /// Checks a member's state after it has restored a snapshot. `index` is the index of the
     /// snapshot's last command.
     pub(super) fn on_restored(

@@ -105,8 +105,8 @@ pub trait StateMachine: Send {
 
     /// The state machine's timer: returns when [`on_deadline`](Self::on_deadline) should next be
     /// called, as Unix time like [`At::time`]. The result must depend on the state alone. The host
-    /// calls this after each batch of commands, so it should be cheap. The default is `None`: there
-    /// is no deadline.
+    /// calls this after each batch of commands, so it should be cheap. It must not change the
+    /// state, because batches differ between members. The default is `None`: there is no deadline.
     fn next_deadline(&self) -> Option<Duration> {
         None
     }
@@ -161,6 +161,13 @@ pub trait StateMachine: Send {
     #[doc(hidden)]
     fn set_format_version(&mut self, version: u32) {
         let _ = version;
+    }
+
+    /// For language bindings: whether a batch must end with each host's commands in an entry, and
+    /// so at the same commands on all members.
+    #[doc(hidden)]
+    fn needs_equal_batches(&self) -> bool {
+        false
     }
 
     /// Called in place of `on_version` if `restore` follows, so the state need not be converted.

@@ -1,5 +1,6 @@
 //! The test kit: which state machine bugs it detects, and which state machines it accepts.
 
+use std::cell::Cell;
 use std::collections::{BTreeSet, HashSet};
 use std::io::{self, Read, Write};
 use std::sync::{Arc, Mutex};
@@ -190,6 +191,40 @@ fn a_read_that_changes_the_state_is_reported() {
 fn the_report_suspects_reads_when_a_read_changes_state_outside_the_snapshot() {
     let report = report_after_read(true, |group, _| drop(group.read("take")));
     assert!(report.contains("Member 2 has answered reads"), "{report}");
+}
+
+/// Each command adds a cancelled timer. The deliberate bug: `next_deadline` prunes those.
+#[derive(Default)]
+struct Pruning {
+    cancelled: Cell<u8>,
+}
+
+impl StateMachine for Pruning {
+    fn apply(&mut self, _: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+        *self.cancelled.get_mut() += 1;
+        Ok(Vec::new())
+    }
+
+    fn next_deadline(&self) -> Option<Duration> {
+        self.cancelled.set(0);
+        Some(Duration::from_secs(u32::MAX.into()))
+    }
+
+    fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        out.write_all(&[self.cancelled.get()])
+    }
+
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        from.read_exact(std::slice::from_mut(self.cancelled.get_mut()))
+    }
+}
+
+#[test]
+fn a_next_deadline_that_changes_the_state_is_reported() {
+    let mut simulation = Simulation::new(&Setup::new(1), |_| Pruning::default()).unwrap();
+    let report = simulation.run(20, client).unwrap_err().reason;
+    assert!(report.starts_with("`next_deadline` has changed the state of member"), "{report}");
+    assert!(report.contains("state before: \\x01\n  state after: \\x00"), "{report}");
 }
 
 #[test]

@@ -176,6 +176,9 @@ impl Application {
             if self.results.len() + plain.len() != end {
                 return Err(Failure::UnknownFormat);
             }
+            if machine.program.needs_equal_batches() {
+                apply_plain(machine, plain, &mut self.results)?;
+            }
         }
         // The notes would blame a later entry for a crash in these commands.
         if self.notes.is_some() {
