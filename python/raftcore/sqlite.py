@@ -6,15 +6,15 @@ import hashlib
 import logging
 import shutil
 import sqlite3
-from collections.abc import Callable, Generator, Sequence
-from contextlib import closing, contextmanager
+from collections.abc import Callable, Sequence
+from contextlib import closing
 from os import PathLike
 from pathlib import Path
 from typing import Any, BinaryIO, Self
 
 from ._errors import Rejected, UsageError
 from ._host.native import At, _is_in_callback
-from ._host.sqlite import migrations
+from ._host.sqlite import files, migrations
 from ._host.sqlite.connection import GuardedConnection
 from ._host.sqlite.errors import is_bad_value
 from ._host.state_machine import StateMachine
@@ -50,7 +50,7 @@ class Database(StateMachine):
             raise ValueError("a Database needs a file: in a test, use a temporary folder")
         migrations.try_on_empty_database(self.migrations)
         self._raftcore_path = Path(path).absolute()
-        self._raftcore_path.parent.mkdir(parents=True, exist_ok=True)
+        files.create(self._raftcore_path)
         _check_is_ours(self._raftcore_path)
         self._raftcore_db = GuardedConnection(self._raftcore_path)
         self._raftcore_version = 0
@@ -113,7 +113,7 @@ class Database(StateMachine):
         reader.execute("SELECT count(*) FROM raft_mark").fetchall()
 
         def write(file: BinaryIO) -> None:
-            with closing(reader), _scratch_file(f"{self._raftcore_path}-saving") as path:
+            with closing(reader), files.scratch(f"{self._raftcore_path}-saving") as path:
                 with closing(sqlite3.connect(path, isolation_level=None)) as copy:
                     copy.execute("PRAGMA synchronous = OFF")
                     reader.backup(copy)
@@ -130,7 +130,7 @@ class Database(StateMachine):
 
     def restore_from(self, file: BinaryIO) -> None:
         """Replace the database. Until `persist` adds a mark, a restart discards it."""
-        with _scratch_file(f"{self._raftcore_path}-restoring") as path:
+        with files.scratch(f"{self._raftcore_path}-restoring") as path:
             with path.open("wb") as pages:
                 shutil.copyfileobj(file, pages)
             self._raftcore_load(path)
@@ -199,18 +199,6 @@ class Database(StateMachine):
 
 def _try_upgrade(database: Database) -> None:
     migrations.try_on_rows(database._raftcore_db, database.migrations, database._raftcore_version)
-
-
-@contextmanager
-def _scratch_file(folder: str) -> Generator[Path]:
-    """A path in a new folder. That is beside the database, because the system's temporary folder
-    may be in memory. Its name is fixed, so kills leave at most one copy behind."""
-    shutil.rmtree(folder, ignore_errors=True)
-    Path(folder).mkdir()
-    try:
-        yield Path(folder, "copy")
-    finally:
-        shutil.rmtree(folder, ignore_errors=True)
 
 
 def _check_is_ours(path: Path) -> None:

@@ -1,0 +1,32 @@
+"""Creates a database's files and folders, without rights for other users."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Generator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+
+def create(path: Path) -> None:
+    """Create an empty file and its folders. What exists keeps its mode."""
+    for folder in reversed(path.parents):
+        if not folder.is_dir():
+            folder.mkdir(0o770, exist_ok=True)
+    # SQLite's own mode is 0o644, and its journals get the mode of their database. An existing file
+    # must not be opened, because closing it would release this process's locks on it.
+    with suppress(FileExistsError):
+        path.resolve().touch(0o640, exist_ok=False)
+
+
+@contextmanager
+def scratch(folder: str) -> Generator[Path]:
+    """A file in a new folder. That is beside the database, because the system's temporary folder
+    may be in memory. Its name is fixed, so kills leave at most one copy behind."""
+    shutil.rmtree(folder, ignore_errors=True)
+    Path(folder).mkdir(0o770)
+    try:
+        create(path := Path(folder, "copy"))
+        yield path
+    finally:
+        shutil.rmtree(folder, ignore_errors=True)
