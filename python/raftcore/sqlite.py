@@ -96,8 +96,12 @@ class Database(StateMachine):
                 f"{self._raftcore_path}: {error}; each member needs its own file"
             ) from error
         mark: bytes | None = db._query("SELECT max(bytes) FROM raft_mark")[0][0]
-        # Without a mark the file is new, or its process ended during a restore or a migration.
+        if db._rebuild_flag.exists():
+            mark = None
+        # Without a mark the file is new, another connection has written to it, or its process ended
+        # during a restore or a migration.
         self._raftcore_load(None if mark else ":memory:")
+        db._rebuild_flag.unlink(missing_ok=True)
         return mark
 
     def persist(self, mark: bytes) -> bool:

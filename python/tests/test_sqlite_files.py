@@ -2,9 +2,15 @@
 
 import io
 import os
+import sqlite3
+import subprocess
+import sys
+from contextlib import closing
 
 import pytest
-from sqlite_support import Scripted
+from sqlite_support import SCHEMA, Scripted, committed, query, sql, started, with_scripts
+
+import raftcore as raft
 
 
 @pytest.fixture
@@ -53,3 +59,72 @@ def test_a_rebuilt_file_and_its_folder_keep_their_modes(tmp_path, set_umask):
         with Scripted(tmp_path / "old/db") as machine:
             assert machine.persisted() is None
     assert modes(tmp_path) == {"old": 0o755, "db": 0o644}
+
+
+INSERT = "INSERT INTO t (n) VALUES (1)"
+Upgradable = with_scripts(SCHEMA, "CREATE TABLE u (n)")
+
+
+def between_transactions(group, action, skipped=0):
+    """Call `action` once, when the member is about to take the write lock again."""
+    actions = [action] + [lambda: None] * skipped
+
+    def trace(statement):
+        if statement == "BEGIN IMMEDIATE" and actions:
+            actions.pop()()
+
+    group.read(lambda it: it.db.set_trace_callback(trace))
+
+
+def second_connection(folder):
+    return closing(sqlite3.connect(folder / "db", isolation_level=None, check_same_thread=False))
+
+
+@pytest.mark.parametrize("write", [INSERT, "DROP TABLE raft_mark", "VACUUM", f"BEGIN; {INSERT}"])
+def test_a_second_writer_stops_the_member_and_a_restart_rebuilds_the_file(tmp_path, write):
+    with started(tmp_path) as group, second_connection(tmp_path) as other:
+        group.propose(sql(INSERT))
+        group.snapshot()
+        group.propose(sql(INSERT))
+        group.read(lambda it: it.db._run("PRAGMA busy_timeout = 10"))
+        between_transactions(group, lambda: other.executescript(write))
+        with pytest.raises(raft.RaftError, match="another connection"):
+            group.snapshot()
+        other.commit()
+    with started(tmp_path) as group:
+        assert query(group, "SELECT count(*) FROM t") == [(2,)]
+    assert sorted(it.name for it in tmp_path.iterdir()) == ["db", "log"]
+
+
+@pytest.mark.parametrize("skipped", range(5))
+def test_a_second_writer_is_noticed_at_each_step_of_an_upgrade(tmp_path, skipped):
+    with started(tmp_path, Upgradable) as group, second_connection(tmp_path) as other:
+        group.propose(sql(INSERT))
+        between_transactions(group, lambda: other.execute(INSERT), skipped)
+        with pytest.raises((raft.RaftError, RuntimeError), match="another connection"):
+            group.upgrade()
+        with pytest.raises(raft.RaftError, match="another connection"):
+            group.propose(sql("SELECT 1"))
+    with started(tmp_path, Upgradable) as group:
+        assert query(group, "SELECT count(*) FROM t") == [(1,)]
+
+
+EXPORT = """
+import sqlite3
+db = sqlite3.connect("db")
+db.execute("PRAGMA journal_mode = WAL")
+db.backup(sqlite3.connect("copy"))
+db.execute("VACUUM INTO 'compact'")
+db.close()
+"""
+
+
+def test_an_export_between_transactions_stops_nobody(tmp_path):
+    with started(tmp_path) as group:
+        group.propose(sql(INSERT))
+        export = [sys.executable, "-c", EXPORT]
+        between_transactions(group, lambda: subprocess.call(export, cwd=tmp_path))
+        group.snapshot()
+        group.propose(sql(INSERT))
+    for name in ("copy", "compact"):
+        assert committed(tmp_path / name, "SELECT n FROM t") == [(1,)]

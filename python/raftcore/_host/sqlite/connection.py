@@ -10,7 +10,7 @@ from typing import Any
 
 from ..._errors import Rejected
 from ..native import At
-from . import errors, rules
+from . import errors, files, rules
 from .cursors import CursorOwner
 from .functions import FAILED, INVALID_TEXT, Functions
 
@@ -21,6 +21,10 @@ _DEFINITIONS = (
 )
 _WRITES = (sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_DELETE)
 _STATISTICS = ("sqlite_stat1", "sqlite_stat4")
+_SECOND_WRITER = (
+    "another connection has written to the SQLite file, or locked it: end that program, and "
+    "restart this member, which then rebuilds the file"
+)
 
 
 class GuardedConnection(CursorOwner):
@@ -46,6 +50,10 @@ class GuardedConnection(CursorOwner):
         self._refusal: str | None = None
         # A fault of this machine in a write. The transaction may then differ from other members'.
         self._failure: BaseException | None = None
+        # `PRAGMA data_version` in the first transaction. Our own commits do not change it.
+        self._data_version: int | None = None
+        # While this file exists, the mark counts as deleted.
+        self._rebuild_flag = Path(f"{path}-rebuild")
         self.set_authorizer(self._authorize)
 
     def create_function(self, name: str, narg: int, func: Any, **options: Any) -> None:
@@ -130,15 +138,28 @@ class GuardedConnection(CursorOwner):
 
     def _begin(self, *, has_foreign_keys: bool = True) -> None:
         """Open the transaction. It holds the write lock, so that no other program can write."""
+        self._run(f"PRAGMA foreign_keys = {has_foreign_keys}", "PRAGMA query_only = OFF")
+        try:
+            self._query("BEGIN IMMEDIATE")
+        except sqlite3.OperationalError as error:
+            if self._data_version is None or errors.code(error) != sqlite3.SQLITE_BUSY:
+                raise
+            # The other connection may still commit, and its lock prevents deleting the mark.
+            files.create(self._rebuild_flag)
+            self._failure = RuntimeError(_SECOND_WRITER)
+            raise self._failure from error
         self._run(
-            f"PRAGMA foreign_keys = {has_foreign_keys}",
-            "PRAGMA query_only = OFF",
-            "BEGIN IMMEDIATE",
             "CREATE TABLE IF NOT EXISTS raft_mark (id INTEGER PRIMARY KEY, bytes BLOB)",
             "CREATE TABLE IF NOT EXISTS raft_migrations (number INTEGER PRIMARY KEY, script)",
-            "PRAGMA query_only = ON",
         )
-        self._has_changes, self._failure = False, None
+        # The lock was free since the last transaction.
+        [(version,)] = self._query("PRAGMA data_version")
+        if self._data_version not in (None, version):
+            self._failure = RuntimeError(_SECOND_WRITER)
+            self._run("DELETE FROM raft_mark", "COMMIT")
+            raise self._failure
+        self._run("PRAGMA query_only = ON")
+        self._data_version, self._has_changes, self._failure = version, False, None
 
     def _commit(self, mark: bytes | None, *, has_foreign_keys: bool = True) -> None:
         """Commit, and open the next transaction. Without a mark, a restart discards the file."""
