@@ -16,7 +16,7 @@ from ._errors import Rejected, UsageError
 from ._host.native import At, _is_in_callback
 from ._host.sqlite import files, migrations
 from ._host.sqlite.connection import GuardedConnection
-from ._host.sqlite.errors import is_bad_value
+from ._host.sqlite.errors import rejection_reason
 from ._host.state_machine import StateMachine
 
 __all__ = ["Database"]
@@ -31,10 +31,10 @@ class Database(StateMachine):
     the later ones, once and in order. Implement `apply` with the connection `db`. After a migration
     with the line `PRAGMA raftcore_rules = 2;`, writes can use the date and random functions.
 
-    A command that raises Rejected or violates a constraint is rejected, and leaves no change. Any
-    other exception stops this member. Only commands and `on_deadline` can write, and they cannot
-    commit. `on_version` cannot write: put its changes into the migration. Close the database after
-    its host, with `close` or a `with` statement.
+    A command that raises Rejected, violates a constraint or gives SQLite a bad value is rejected,
+    and leaves no change. Any other exception stops this member. Only commands and `on_deadline` can
+    write, and they cannot commit. `on_version` cannot write: put its changes into the migration.
+    Close the database after its host, with `close` or a `with` statement.
     """
 
     migrations: Sequence[str]
@@ -164,8 +164,8 @@ class Database(StateMachine):
             except Rejected:
                 raise
             except Exception as error:
-                if is_bad_value(error):
-                    raise Rejected(str(error)) from error
+                if (reason := rejection_reason(error)) is not None:
+                    raise Rejected(reason) from error
                 if self.version_in_force < len(self.migrations) and str(error).startswith(_MISSING):
                     hint = (
                         f"until `upgrade`, only {self.version_in_force} of the migrations have run"

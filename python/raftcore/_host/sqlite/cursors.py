@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Self
 from weakref import WeakSet
 
 _ENDED = "Cannot operate on a closed cursor: fetch rows in the command or read that selects them"
-_ERRORS = (sqlite3.Error, MemoryError)
+_ERRORS = (sqlite3.Error, MemoryError, OverflowError, UnicodeError)
 _next_row = sqlite3.Cursor.__next__
 
 
@@ -36,46 +36,57 @@ class GuardedCursor(sqlite3.Cursor):
         return self._raftcore_start(super().executescript, script)
 
     def fetchone(self) -> Any:
-        return self._raftcore_call(super().fetchone)
+        return self._raftcore_fetch(super().fetchone)
 
     def fetchmany(self, size: int | None = None) -> list[Any]:
-        rows: list[Any] = self._raftcore_call(
+        rows: list[Any] = self._raftcore_fetch(
             super().fetchmany, self.arraysize if size is None else size
         )
         return rows
 
     def fetchall(self) -> list[Any]:
-        rows: list[Any] = self._raftcore_call(super().fetchall)
+        rows: list[Any] = self._raftcore_fetch(super().fetchall)
         return rows
 
     def __next__(self) -> Any:
-        # This repeats `_raftcore_call`, because one more call for each row would be noticed.
+        # This repeats `_raftcore_fetch`, because one more call for each row would be noticed.
         if self._raftcore_is_ended:
             raise sqlite3.ProgrammingError(_ENDED)
         with self.connection._lock:
             try:
                 return _next_row(self)
             except _ERRORS as error:
-                self.connection._on_error(error)
+                self._raftcore_on_fetch_error(error)
                 raise
 
     def _raftcore_start(self, method: Callable[..., object], *arguments: object) -> Self:
-        self.connection._on_statement()
+        db = self.connection
+        db._on_statement()
         self._raftcore_is_ended = False
-        self._raftcore_call(method, *arguments)
+        with db._lock:
+            count = db._prepared_count
+            try:
+                method(*arguments)
+            except _ERRORS as error:
+                db._on_error(error, is_prepared=db._prepared_count > count)
+                raise
         if super().description:
-            self.connection._cursors.add(self)
+            db._cursors.add(self)
         return self
 
-    def _raftcore_call(self, method: Callable[..., Any], *arguments: object) -> Any:
+    def _raftcore_fetch(self, method: Callable[..., Any], *arguments: object) -> Any:
         if self._raftcore_is_ended:
             raise sqlite3.ProgrammingError(_ENDED)
         with self.connection._lock:
             try:
                 return method(*arguments)
             except _ERRORS as error:
-                self.connection._on_error(error)
+                self._raftcore_on_fetch_error(error)
                 raise
+
+    def _raftcore_on_fetch_error(self, error: BaseException) -> None:
+        is_closed = isinstance(error, sqlite3.ProgrammingError)
+        self.connection._on_error(error, is_prepared=not is_closed)
 
     def _raftcore_end(self) -> None:
         """End the statement. Unlike after `close`, the application can execute another one."""
@@ -102,6 +113,13 @@ class CursorOwner(sqlite3.Connection):
         self._cursors: WeakSet[GuardedCursor] = WeakSet()
         # Held during each call of SQLite. `sqlite3` crashes if the connection closes meanwhile.
         self._lock = threading.RLock()
+        self._prepared_count = 0
+
+    def __call__(self, sql: str, /) -> Any:
+        """Prepare a statement. `sqlite3` calls this for each one that it has not cached."""
+        statement = super().__call__(sql)
+        self._prepared_count += 1
+        return statement
 
     def cursor(self, factory: Any = GuardedCursor) -> Any:
         return super().cursor(_guarded(factory))
@@ -129,7 +147,7 @@ class CursorOwner(sqlite3.Connection):
     def _on_statement(self) -> None:
         """Called before a cursor executes a statement."""
 
-    def _on_error(self, error: BaseException) -> None:
+    def _on_error(self, error: BaseException, *, is_prepared: bool) -> None:
         """Called with a cursor's error, before the application can hide it."""
 
 

@@ -6,15 +6,21 @@ import sqlite3
 
 from .functions import INVALID_TEXT, LOCAL_TIME
 
-# With these codes or texts, a command's values are at fault, on every member alike.
+# With these codes, a command's values are at fault, on every member alike.
 _BAD_VALUE = (sqlite3.SQLITE_CONSTRAINT, sqlite3.SQLITE_MISMATCH, sqlite3.SQLITE_TOOBIG)
-_BAD_VALUE_TEXTS = (
+# Replays need these texts to reject wherever they are raised, as in 0.1.5. The list never changes.
+_RELEASED_TEXTS = (
     "malformed JSON",
     "integer overflow",
     "Python int too large",
     LOCAL_TIME,
     INVALID_TEXT,
 )
+# How `sqlite3` reports the failure of a function, an aggregate or a window function.
+_CALLBACK_TEXTS = ("user-defined ", "unable to set result from user-defined ")
+# If binding fails while another cursor is being read, `sqlite3` reports that cursor's SQLITE_ROW.
+_FAILED_ON_VALUE = (*_BAD_VALUE, sqlite3.SQLITE_ERROR, sqlite3.SQLITE_ROW)
+_TAG = "_raftcore_is_bad_value"
 _BAD_STATEMENT = (sqlite3.SQLITE_ERROR, sqlite3.SQLITE_AUTH, sqlite3.SQLITE_SCHEMA)
 _FAULT_OF_MACHINE = (
     sqlite3.SQLITE_IOERR,
@@ -38,11 +44,28 @@ def code(error: BaseException) -> int:
     return _extended_code(error) & 0xFF
 
 
-def is_bad_value(error: Exception) -> bool:
-    is_database_error = isinstance(error, sqlite3.Error | OverflowError)
-    return code(error) in _BAD_VALUE or (
-        is_database_error and str(error).startswith(_BAD_VALUE_TEXTS)
-    )
+def tag_if_bad_value(error: BaseException) -> None:
+    """Tag the error that a cursor has just caught in binding, running or decoding a prepared
+    statement, unless the program or this machine is at fault."""
+    # A deeper frame belongs to the program: an adapter, a factory, or a generator of parameters.
+    has_deeper_frame = error.__traceback__ and error.__traceback__.tb_next
+    if has_deeper_frame or str(error).startswith(_CALLBACK_TEXTS) or is_fault_of_machine(error):
+        return
+    # Python 3.14 refuses a sequence for named placeholders, but members with an older one bind it.
+    if isinstance(error, sqlite3.ProgrammingError) and "is a named parameter" in str(error):
+        return
+    if code(error) in _FAILED_ON_VALUE:
+        setattr(error, _TAG, True)
+
+
+def rejection_reason(error: Exception) -> str | None:
+    """Judge an exception that has left `apply`. None means that it stops the member."""
+    has_text = isinstance(error, sqlite3.Error | OverflowError)
+    if code(error) in _BAD_VALUE or (has_text and str(error).startswith(_RELEASED_TEXTS)):
+        return str(error)
+    # SQLAlchemy and peewee keep the error that they wrap in `orig`.
+    original = getattr(error, "orig", error)
+    return str(original) if hasattr(original, _TAG) else None
 
 
 def is_bad_statement(error: BaseException) -> bool:
@@ -51,7 +74,7 @@ def is_bad_statement(error: BaseException) -> bool:
 
 def may_differ_between_members(error: BaseException) -> bool:
     """Whether other members may not have this error, as a table that an old cursor has locked."""
-    return code(error) not in _BAD_VALUE + _BAD_STATEMENT
+    return code(error) not in _FAILED_ON_VALUE + _BAD_STATEMENT
 
 
 def is_fault_of_machine(error: BaseException) -> bool:
