@@ -70,7 +70,7 @@ class Database(StateMachine):
 
     def close(self) -> None:
         """Close the connection. If the host is running a statement on it, wait for that first."""
-        self._raftcore_db.close()
+        self._raftcore_db._close()
 
     def __enter__(self) -> Self:
         return self

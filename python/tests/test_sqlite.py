@@ -30,6 +30,7 @@ delete()
 """
 REFUSED = {
     "db.commit()": "owns the transaction",
+    "db.close()": "owns the connection",
     "db.rollback()": "owns the transaction",
     "db.executescript('DELETE FROM t')": "owns the transaction",
     "with db: pass": "owns the transaction",

@@ -179,9 +179,19 @@ def test_close_waits_for_a_running_statement(group):
     assert order == [1, 2, 3, "closed"]
 
 
+def test_the_program_can_close_the_connection_only_after_its_host(tmp_path):
+    kept = []
+    with started(tmp_path) as group:
+        group.read(lambda machine: kept.append(machine.db))
+        with pytest.raises(sqlite3.DatabaseError, match="owns the connection"):
+            group.read(lambda machine: machine.db.close())
+        group.propose(SWALLOWED.format("db.close()"))
+    kept[0].close()
+
+
 def test_a_statement_cannot_close_its_connection(group):
     def read(machine):
-        machine.db.create_function("quit", 0, machine.db.close)
+        machine.db.create_function("quit", 0, machine.close)
         machine.db.execute("SELECT quit() FROM t")
 
     with pytest.raises(sqlite3.OperationalError, match="raised exception"):

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from ..._errors import Rejected
-from ..native import At
+from ..native import At, _is_in_callback
 from . import errors, files, rules
 from .cursors import CursorOwner
 from .functions import FAILED, INVALID_TEXT, Functions
@@ -67,6 +67,12 @@ class GuardedConnection(CursorOwner):
         super().backup(target, **options)
 
     def close(self) -> None:
+        # A program that has kept the connection may still close it after its host.
+        if _is_in_callback() or self._functions.position is not None:
+            raise sqlite3.DatabaseError("raftcore owns the connection: remove `close`")
+        self._close()
+
+    def _close(self) -> None:
         super().close()
         self._functions.close()
 

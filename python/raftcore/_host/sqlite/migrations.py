@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 import sqlite3
 from collections.abc import Iterator, Sequence
-from contextlib import closing
 
 from ..._errors import Rejected
 from ..state_machine import log_warning
@@ -67,14 +66,16 @@ def run(db: GuardedConnection, number: int, script: str) -> None:
 
 def try_on_empty_database(scripts: Sequence[str]) -> None:
     """Raise ValueError for a mistake that does not depend on the rows."""
-    with closing(GuardedConnection(":memory:")) as db:
+    db = GuardedConnection(":memory:")
+    try:
         db._begin()
-        try:
-            for number, script in enumerate(scripts, 1):
-                run(db, number, script)
-        except ValueError as error:
-            if not str(error.__cause__).startswith(_ADDED_BY_SUBCLASS):
-                raise
+        for number, script in enumerate(scripts, 1):
+            run(db, number, script)
+    except ValueError as error:
+        if not str(error.__cause__).startswith(_ADDED_BY_SUBCLASS):
+            raise
+    finally:
+        db._close()
 
 
 def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> None:
