@@ -74,6 +74,30 @@ rows = db.cursor().execute("SELECT grow(n) FROM t")
         group.propose(command)
 
 
+EXHAUST = sql(f"INSERT INTO t (id) VALUES ({2**63 - 1})")
+OVERFLOW = "db.execute('INSERT INTO t (n) VALUES (1), (2)')"
+
+
+def test_a_caught_overflow_of_autoincrement_stops_nobody(group):
+    group.propose(EXHAUST)
+    group.propose(SWALLOWED.format(OVERFLOW))
+    wrapped = WRAPPED.format(OVERFLOW)
+    resetting = wrapped.replace("raise Key", "db.execute('DELETE FROM sqlite_sequence'); raise Key")
+    for command in (wrapped, resetting):
+        with pytest.raises(raft.Rejected, match="failed"):
+            group.propose(command)
+    assert query(group, "SELECT count(*) FROM t") == [(4,)]
+
+
+@pytest.mark.parametrize(
+    "command", [OVERFLOW, SWALLOWED.format("db.execute('INSERT OR IGNORE INTO t (n) VALUES (1)')")]
+)
+def test_an_overflow_that_is_not_caught_or_ends_the_transaction_stops_the_member(group, command):
+    group.propose(EXHAUST)
+    with pytest.raises(raft.OutcomeUnknown, match="disk is full"):
+        group.propose(command)
+
+
 def test_a_hidden_failure_in_a_timer_stops_the_member(tmp_path):
     class Timed(Scripted):
         def next_deadline(self):

@@ -88,8 +88,18 @@ class GuardedConnection(CursorOwner):
             errors.tag_if_bad_value(error)
 
     def _note(self, error: BaseException) -> None:
-        if self._functions.position is not None and errors.is_fault_of_machine(error):
+        if self._functions.position is None or not errors.is_fault_of_machine(error):
+            return
+        # An error is judged only once, because the program may reset the sequence afterwards.
+        if not vars(error).setdefault("_raftcore_is_overflow", self._is_overflow(error)):
             self._failure = self._failure or error
+
+    def _is_overflow(self, error: BaseException) -> bool:
+        """Whether an exhausted AUTOINCREMENT explains the error. SQLite calls that a full disk."""
+        if errors.code(error) == sqlite3.SQLITE_FULL and self.in_transaction:
+            with suppress(sqlite3.Error, MemoryError):  # The table may not exist.
+                return bool(self._query("SELECT 1 FROM sqlite_sequence WHERE seq = ?", 2**63 - 1))
+        return False
 
     def _note_context(self, rejection: Rejected) -> None:
         """Note the errors that have led to a rejection. A cursor has noted the faults of the
