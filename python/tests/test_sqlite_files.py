@@ -128,3 +128,19 @@ def test_an_export_between_transactions_stops_nobody(tmp_path):
         group.propose(sql(INSERT))
     for name in ("copy", "compact"):
         assert committed(tmp_path / name, "SELECT n FROM t") == [(1,)]
+
+
+def test_a_trial_that_fills_the_disk_is_not_taken_for_a_second_writer(tmp_path):
+    resource = pytest.importorskip("resource")
+    limits = resource.getrlimit(resource.RLIMIT_FSIZE)
+    with with_scripts(SCHEMA, "UPDATE t SET n = zeroblob(2e7)")(tmp_path / "db") as machine:
+        machine.persisted()
+        machine._raftcore_apply(sql(INSERT), raft.At(2, 0.0))
+        machine.persist(b"mark")
+        resource.setrlimit(resource.RLIMIT_FSIZE, (10**7, limits[1]))
+        try:
+            with pytest.raises(sqlite3.OperationalError, match="disk"):
+                machine._raftcore_upgrade_trial()(machine)
+        finally:
+            resource.setrlimit(resource.RLIMIT_FSIZE, limits)
+        assert machine.persist(b"mark")

@@ -52,6 +52,7 @@ class GuardedConnection(CursorOwner):
         self._failure: BaseException | None = None
         # `PRAGMA data_version` in the first transaction. Our own commits do not change it.
         self._data_version: int | None = None
+        self._path = path
         # While this file exists, the mark counts as deleted.
         self._rebuild_flag = Path(f"{path}-rebuild")
         self.set_authorizer(self._authorize)
@@ -156,7 +157,7 @@ class GuardedConnection(CursorOwner):
             finally:
                 self._is_trusted = False
 
-    def _begin(self, *, has_foreign_keys: bool = True) -> None:
+    def _begin(self, *, has_foreign_keys: bool = True, observer: Observer | None = None) -> None:
         """Open the transaction. It holds the write lock, so that no other program can write."""
         self._run(f"PRAGMA foreign_keys = {has_foreign_keys}", "PRAGMA query_only = OFF")
         try:
@@ -174,7 +175,7 @@ class GuardedConnection(CursorOwner):
         )
         # The lock was free since the last transaction.
         [(version,)] = self._query("PRAGMA data_version")
-        if self._data_version not in (None, version):
+        if self._data_version not in (None, version) and (not observer or observer.has_changed()):
             self._failure = RuntimeError(_SECOND_WRITER)
             self._run("DELETE FROM raft_mark", "COMMIT")
             raise self._failure
@@ -297,6 +298,21 @@ class GuardedConnection(CursorOwner):
         if action == sqlite3.SQLITE_FUNCTION and is_changing:
             return rules.refusal_of_function(second, has_second_rules=self._has_second_rules)
         return rules.refusal_of_action(action, first, second, schema, is_changing=is_changing)
+
+
+class Observer:
+    """A second connection that sees commits. A disk error changes the writer's `data_version` too,
+    because SQLite then drops its cache."""
+
+    def __init__(self, path: Path | str) -> None:
+        self._db = sqlite3.connect(path)
+        self._version = self._db.execute("PRAGMA data_version").fetchall()
+
+    def has_changed(self) -> bool:
+        return self._db.execute("PRAGMA data_version").fetchall() != self._version
+
+    def close(self) -> None:
+        self._db.close()
 
 
 def _has_temporary_folder() -> bool:

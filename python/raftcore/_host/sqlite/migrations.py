@@ -5,11 +5,12 @@ from __future__ import annotations
 import re
 import sqlite3
 from collections.abc import Iterator, Sequence
+from contextlib import closing
 
 from ..._errors import Rejected
 from ..state_machine import log_warning
 from . import errors, rules
-from .connection import GuardedConnection
+from .connection import GuardedConnection, Observer
 
 # The row of `raft_migrations` with this number says that the second rules are in force.
 _SWITCH_ROW = 0
@@ -92,6 +93,8 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
         log_warning("the upgrade makes no trial, because SQLite's statistics have changed")
         return
     had_second_rules = db._has_second_rules
+    db._in_transaction()  # The observer must start while this member has the write lock.
+    observer = Observer(db._path)
     db._functions.is_trial = True
     try:
         db._abandon()
@@ -107,10 +110,11 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
         )
     finally:
         db._functions.is_trial, db._functions.untried = False, None
-        db._abandon()
-        db._use_rules(are_second=had_second_rules)
-        db._reload_schema()
-        db._begin()
+        with closing(observer):
+            db._abandon()
+            db._use_rules(are_second=had_second_rules)
+            db._reload_schema()
+            db._begin(observer=observer)
 
 
 def _try(db: GuardedConnection, number: int, script: str) -> None:
