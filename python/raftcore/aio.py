@@ -57,6 +57,7 @@ from . import (
     TransferFailed,
     UsageError,
 )
+from ._core import exit_handlers
 from ._core.applier import Applier, Callbacks, Owner
 from ._core.compactor import Compactor
 from ._core.handover import Handover
@@ -65,8 +66,10 @@ from ._core.pacing import Pacing
 from ._core.proposals import Proposals
 from ._core.reads import Reads
 from ._core.sender import Sender, SnapshotTransport, Transport
+from ._core.worker import WorkerStoppedError, stop_workers
 from ._functions import check_not_generator
 from ._host.aio import Group, Host, Session, replicated, restore_backup
+from ._host.exit import _unbuffer
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -94,6 +97,8 @@ __all__ = [
 # Set `__module__`, so that tracebacks and pickles name this public module.
 for _public in (Group, Host, Session, SnapshotTransport, Storage, Transport):
     _public.__module__ = __name__
+
+exit_handlers.append(lambda: stop_workers(_unbuffer))
 
 _log = logging.getLogger("raftcore")
 
@@ -274,6 +279,7 @@ class Node:
         )
         if self._callbacks.snapshot is not None:
             self._raw._expect_snapshots()
+            self._compactor.start_thread()
         status = self._raw.status()
         self._compactor.start(snapshot, status.applied)
         self._replay_until = status.commit
@@ -547,6 +553,9 @@ class Node:
     async def _stop_on_error(self, work: Callable[[], Awaitable[None]]) -> None:
         try:
             await work()
+        except WorkerStoppedError:
+            # The program exits, which is no failure.
+            self._stop()
         except BaseException as error:
             is_end = isinstance(error, asyncio.CancelledError | StoppedError)
             if not (self._is_closed and is_end):

@@ -38,6 +38,7 @@ from . import (
     StoppedError,
     aio,
 )
+from ._core.worker import Worker, is_thread_refused
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -117,6 +118,37 @@ class _Future(Future[_Result]):
             self.set_result(result)
         else:
             self.set_exception(error)
+
+
+def _keep_default_executor(loop: asyncio.AbstractEventLoop) -> None:
+    """Let the callbacks use `asyncio.to_thread` after the main thread has returned. Python then
+    stops the loop's executor, and `set_default_executor` accepts no other kind."""
+    run, shut_down = loop.run_in_executor, loop.shutdown_default_executor
+
+    def run_in_executor(executor: Any, func: Callable[..., Any], *args: object) -> Any:
+        try:
+            return run(executor, func, *args)
+        except RuntimeError as error:
+            is_late = str(error).endswith(("after shutdown", "after interpreter shutdown"))
+            if executor is not None or not is_late:
+                raise
+        worker = Worker("callback", loop)
+        worker.start()
+        future = worker.submit(func, *args)
+        worker.stop()
+        return asyncio.wrap_future(future, loop=loop)
+
+    async def shutdown_default_executor(*arguments: Any, **keywords: Any) -> None:
+        try:
+            await shut_down(*arguments, **keywords)
+        except RuntimeError as error:
+            if not is_thread_refused(error):
+                raise
+
+    # A loop of another library may have read-only methods.
+    with contextlib.suppress(AttributeError):
+        for method in (run_in_executor, shutdown_default_executor):
+            setattr(loop, method.__name__, method)
 
 
 class Node:
@@ -441,6 +473,7 @@ class Node:
 
     async def _main(self, started: Future[None]) -> None:
         self._loop, self._stop = asyncio.get_running_loop(), asyncio.Event()
+        _keep_default_executor(self._loop)
         self._node = node = self._make()
         node._subscribers.add(self._emit)
         async with node:

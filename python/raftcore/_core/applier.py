@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from .._errors import StoppedError
 from .._raftcore import Snapshot, StorageApply
+from .worker import WorkerStoppedError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -215,6 +216,8 @@ class Applier:
         try:
             data = await self._call("snapshot", snapshot)
             await self._compactor.store(self.applied, data, members)
+        except WorkerStoppedError:
+            raise
         except Exception:
             # Do not stop the node. The log still has the entries, and a fault of the callback would
             # stop all members at the same time.

@@ -5,13 +5,15 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
 from .._errors import SnapshotOutOfDate
 from .._raftcore import ConfState, DurableStorage, Entry
+from .worker import Worker
 
 if TYPE_CHECKING:
+    from concurrent.futures import Future
+
     from typing_extensions import Buffer
 
     from .._raftcore import AppliedConfChange, Config, RawNode, Snapshot
@@ -35,7 +37,7 @@ class Compactor:
         self._log = log
         self._snapshot_entries = snapshot_entries
         # Snapshots have their own thread, so that a large one does not delay the log's writes.
-        self._thread = ThreadPoolExecutor(1, f"raftcore-{config.id}-snapshots")
+        self._thread = Worker(f"{config.id}-snapshots", self)
         self._call: Future[None] | None = None
         self._paused_ticks = 0
         self._was_space_short = False
@@ -128,9 +130,14 @@ class Compactor:
         """The unfinished write of a snapshot, if any."""
         return None if self._call is None or self._call.done() else self._call
 
+    def start_thread(self) -> None:
+        """Start the thread, if `store` needs it. By the first snapshot, Python may refuse that."""
+        if isinstance(self._log.read, DurableStorage):
+            self._thread.start()
+
     def stop_thread(self) -> None:
         """Let the thread exit after its current call."""
-        self._thread.shutdown(wait=False)
+        self._thread.stop()
 
     # Snapshots from `Node.compact`.
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import errno
 import logging
-from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 from .._enums import FolderErrorReason
@@ -20,9 +19,11 @@ from .._raftcore import (
     Snapshot,
 )
 from .turns import Turns
+from .worker import Worker
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from concurrent.futures import Future
 
 _log = logging.getLogger("raftcore")
 
@@ -86,7 +87,7 @@ class NodeLog:
             self._own = storage
         self.turns = None if self._own is None else Turns(tick_seconds)
         self._folder = storage.folder if isinstance(storage, DurableStorage) else None
-        self._thread = ThreadPoolExecutor(1, f"raftcore-{config.id}")
+        self._thread = Worker(f"{config.id}-log", self)
         # The worker thread's current storage call, and the tick at which it began. A write that
         # waits for disk space counts as one call across its retries.
         self._call: Future[Any] | None = None
@@ -107,6 +108,8 @@ class NodeLog:
         If `restores` is true, the caller restores the application from the stored snapshot, so the
         node delivers only the entries after that snapshot.
         """
+        if not isinstance(self._read, MemoryStorage):
+            self._thread.start()
         if self._own is not None:
             self._read = await self._in_thread(self._own.load)
 
@@ -223,7 +226,7 @@ class NodeLog:
 
     def stop_thread(self) -> None:
         """Let the worker thread exit after its current call."""
-        self._thread.shutdown(wait=False)
+        self._thread.stop()
 
     def _submit(self, call: Callable[..., Any], *arguments: object) -> Future[Any]:
         if not self._waits_for_space:

@@ -1,0 +1,114 @@
+"""The threads in which a node waits for the disk, and their end when the program exits.
+
+A `ThreadPoolExecutor` refuses calls once the main thread has returned, although other threads may
+keep the program running. It also keeps the process from ending while a call hangs.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+import threading
+import time
+import weakref
+from concurrent.futures import Future
+from functools import partial
+from queue import SimpleQueue
+from typing import TYPE_CHECKING, Any
+
+from .._errors import StoppedError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+# How long the exit waits for the calls of all workers together.
+_EXIT_SECONDS = 5.0
+
+_workers: weakref.WeakKeyDictionary[threading.Thread, Worker] = weakref.WeakKeyDictionary()
+
+# `print` holds no reference to its stream, so a stream that is replaced must not be freed.
+_replaced_streams: list[object] = []
+
+
+class WorkerStoppedError(StoppedError):
+    """A worker got a call after its node was closed, or while the program exits."""
+
+
+def is_thread_refused(error: BaseException) -> bool:
+    """Whether this is the error of Python 3.12.0 to 3.12.2, which start no thread once the main
+    thread has returned."""
+    return isinstance(error, RuntimeError) and "new thread at interpreter shutdown" in str(error)
+
+
+class Worker:
+    """A daemon thread that runs calls in order, until it is stopped or `owner` is freed."""
+
+    def __init__(self, name: str, owner: object) -> None:
+        self._name = f"raftcore-{name}"
+        self._has_thread = False
+        self._calls: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
+        self._owner = weakref.ref(owner, lambda _: self._calls.put(None))
+        # The lock keeps a call from being queued behind the None that ends the thread.
+        self._lock = threading.Lock()
+        self._accepts_calls = True
+
+    def start(self) -> None:
+        """Start the thread. If it is too late for that, `submit` runs the calls itself."""
+        thread = threading.Thread(target=self._run_queued, name=self._name, daemon=True)
+        _workers[thread] = self
+        try:
+            thread.start()
+            self._has_thread = True
+        except RuntimeError as error:
+            if not is_thread_refused(error):
+                raise
+
+    def submit(self, call: Callable[..., Any], *arguments: object) -> Future[Any]:
+        """Queue a call, and return the future of its result."""
+        future: Future[Any] = Future()
+        with self._lock:
+            if not self._accepts_calls:
+                future.set_exception(WorkerStoppedError("the node is stopped"))
+            elif not self._has_thread:
+                _run(future, call, *arguments)
+            else:
+                self._calls.put(partial(_run, future, call, *arguments))
+        return future
+
+    def stop(self) -> None:
+        """Let the thread end after the queued calls."""
+        with self._lock:
+            self._accepts_calls = False
+            self._calls.put(None)
+
+    def _run_queued(self) -> None:
+        while (call := self._calls.get()) is not None:
+            call()
+            # An idle thread must not keep a Ready or a snapshot in memory.
+            del call
+
+
+def _run(future: Future[Any], call: Callable[..., Any], *arguments: object) -> None:
+    if future.set_running_or_notify_cancel():
+        try:
+            future.set_result(call(*arguments))
+        except BaseException as error:
+            future.set_exception(error)
+
+
+def stop_workers(unbuffer: Callable[[str], None]) -> None:
+    """Stop the workers between two calls, so that the exit cuts off only a write that hangs."""
+    threads = [it for it in threading.enumerate() if it in _workers and it.is_alive()]
+    has_node_thread = any(re.fullmatch(r"raftcore-\d+", it.name) for it in threading.enumerate())
+    for thread in threads:
+        _workers[thread].stop()
+    end = time.monotonic() + _EXIT_SECONDS
+    try:
+        for thread in threads:
+            thread.join(end - time.monotonic())
+    finally:
+        if threads or has_node_thread:
+            # The callbacks of an open node may still print.
+            _replaced_streams.extend((sys.stdout, sys.stderr))
+            unbuffer("stdout")
+            unbuffer("stderr")

@@ -1,0 +1,146 @@
+"""Tests that a node outlives the main thread, and lets the process end."""
+
+import gc
+import subprocess
+import sys
+import textwrap
+import threading
+
+import pytest
+
+from raftcore._core.worker import Worker
+
+PRELUDE = """
+import asyncio, atexit, os, threading, time
+import raftcore
+
+class Own:
+    def load(self): return raftcore.MemoryStorage(voters=[1])
+    def persist(self, ready): pass
+
+def durable(): return raftcore.DurableStorage("data", voters=[1])
+
+def make(kind, storage, apply=lambda entry: entry.data, snapshot=bytes):
+    return kind(raftcore.Config(id=1), storage=storage, apply=apply, snapshot=snapshot,
+                restore=id, snapshot_entries=4, tick_seconds=0.01)
+
+def start(storage, **callbacks):
+    from raftcore.threading import Node
+    node = make(Node, storage, **callbacks).start()
+    node.wait_for_leader()
+    node.propose(b"first").result()
+    return node
+
+def use(node):
+    for _ in range(20):
+        node.propose(b"x").result()
+    print("compacted", node.storage.first_index() > 10)
+    node.close()
+
+def after_main(call):
+    threading.Thread(target=lambda: (threading.main_thread().join(), call())).start()
+"""
+
+storages = pytest.mark.parametrize("storage", ["Own()", "durable()"])
+
+
+@pytest.fixture
+def output(tmp_path):
+    def run(program):
+        command = [sys.executable, "-c", PRELUDE + textwrap.dedent(program)]
+        done = subprocess.run(
+            command, cwd=tmp_path, capture_output=True, text=True, timeout=120, check=False
+        )
+        assert (done.returncode, done.stderr) == (0, "")
+        return done.stdout
+
+    return run
+
+
+@storages
+def test_a_node_writes_compacts_and_closes_after_the_main_thread(output, storage):
+    assert output(f"node = start({storage}); after_main(lambda: use(node))") == "compacted True\n"
+
+
+@storages
+@pytest.mark.skipif((3, 12) <= sys.version_info < (3, 12, 3), reason="Python refuses the thread")
+def test_a_node_is_imported_and_started_after_the_main_thread(output, storage):
+    apply = "lambda entry: asyncio.to_thread(int)"
+    assert output(f"after_main(lambda: use(start({storage}, apply={apply})))") == "compacted True\n"
+
+
+@storages
+def test_an_asyncio_node_starts_after_the_main_thread(output, storage):
+    program = f"""
+    async def serve():
+        from raftcore.aio import Node
+        async with make(Node, {storage}) as node:
+            await node.wait_for_leader()
+            for _ in range(20):
+                await node.propose(b"x")
+            print("compacted", node.storage.first_index() > 10)
+    after_main(lambda: asyncio.run(serve()))
+    """
+    assert output(program) == "compacted True\n"
+
+
+def test_callbacks_use_to_thread_after_the_main_thread(output):
+    program = """
+    slow = lambda *entry: asyncio.to_thread(bytes)
+    node = start(durable(), apply=slow, snapshot=slow)
+    after_main(lambda: use(node))
+    """
+    assert output(program) == "compacted True\n"
+
+
+def test_an_exit_handler_can_use_a_node(output):
+    program = "atexit.register(lambda: use(node)); node = start(durable())"
+    assert output(program) == "compacted True\n"
+
+
+@pytest.mark.parametrize(("seconds", "limit", "expected"), [(0.3, 60, "()"), (9999, 0.1, "(")])
+def test_the_exit_waits_for_a_write_unless_it_hangs(output, seconds, limit, expected):
+    program = f"""
+    def persist(ready):
+        if ready.entries:
+            os.write(1, b"(")
+            began.set()
+            while worker._accepts_calls:
+                time.sleep(0.01)
+            time.sleep({seconds})
+            os.write(1, b")")
+    began, storage = threading.Event(), Own()
+    node = start(storage)
+    worker = node._node._log._thread
+    raftcore._core.worker._EXIT_SECONDS = {limit}
+    storage.persist = persist
+    node.propose(b"begun")
+    began.wait()
+    node.propose(b"never written")
+    """
+    assert output(program) == expected
+
+
+def test_the_exit_does_not_abort_while_apply_prints(output, monkeypatch):
+    monkeypatch.delenv("PYTHONUNBUFFERED", raising=False)
+    program = """
+    def apply(entry):
+        while entry.data == b"print":
+            print("x" * 10_000)
+            began.set()
+    began = threading.Event()
+    start(Own(), apply=apply).propose(b"print")
+    began.wait()
+    """
+    assert output(program)
+
+
+def test_a_worker_ends_when_its_owner_is_freed():
+    owner = set()
+    worker = Worker("test", owner)
+    worker.start()
+    thread = worker.submit(lambda _: threading.current_thread(), owner).result(60)
+    del owner
+    gc.collect()
+    thread.join(60)
+    assert not thread.is_alive()
