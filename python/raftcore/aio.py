@@ -176,7 +176,8 @@ class Node:
     awaits, unless a snapshot from the leader waits for it, but not while one blocks the event loop.
     A call that waits for this node would deadlock there, so it raises ReentryError. Calling
     `wait_for_leader` is allowed if a leader is known. With your own `Storage`, a callback and
-    `persist` never overlap, so a long callback also delays messages.
+    `persist` never overlap, so a long callback also delays messages, unless the storage declares
+    `shares_nothing`.
 
     With `apply`, a node reports that it leads only when it has replayed its stored log. But in
     `apply` and `snapshot`, and in tasks that they start, `is_leader` is true once it is elected.

@@ -389,6 +389,46 @@ async def test_callbacks_never_overlap_the_calls_of_an_own_storage():
     assert (database.overlaps, len(database.log)) == (0, 80)
 
 
+@pytest.mark.parametrize("name", ["apply", "snapshot"])
+@pytest.mark.parametrize("shares_nothing", [False, True])
+@run
+async def test_a_callback_holds_up_only_a_sharing_storage_and_warns(caplog, name, shares_nothing):
+    async def held(*entry):
+        began.set()
+        await may_end.wait()
+        return b""
+
+    began, may_end, database = asyncio.Event(), asyncio.Event(), SharedDatabase()
+    assert isinstance(database, aio.Storage)
+    database.shares_nothing = shares_nothing
+    setattr(database, name, held)
+    async with database.node(tick_seconds=TICK, snapshot_entries=2) as node:
+        await node.wait_for_leader()
+        node.raw().propose(b"first")
+        await began.wait()
+        await ticks(node, 30)
+        assert "held up" not in caplog.text
+        index = node.raw().propose(b"second").index
+        await ticks(node, 30)
+        if shares_nothing:
+            await until(lambda: node.status().commit == index)
+        else:
+            assert node.status().commit < index
+            assert "shares_nothing = True" in caplog.text
+        assert caplog.text.count(f"`{name}` has held up") == (0 if shares_nothing else 1)
+        may_end.set()
+        await until(lambda: node.applied == index)
+
+
+@run
+async def test_the_warning_of_a_blocking_callback_names_the_cure_for_an_own_storage(caplog):
+    async with single(lambda entry: time.sleep(11 * TICK), SharedDatabase()) as node:
+        await node.wait_for_leader()
+        await node.propose(b"x")
+    assert "`apply` blocked" in caplog.text
+    assert "shares_nothing = True" in caplog.text
+
+
 @run
 async def test_a_node_without_apply_says_that_it_leads_with_the_ready_that_says_so():
     # After a crash, the last stored entry is not known to be committed.

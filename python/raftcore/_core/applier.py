@@ -40,6 +40,11 @@ _PAUSE_SECONDS = 0.001
 # A callback counts as hung after this many election timeouts.
 _HUNG_ELECTIONS = 20
 
+_SHARING_ADVICE = (
+    ". If the storage shares no database or other data with the callbacks, give it the attribute "
+    "`shares_nothing = True`"
+)
+
 
 @dataclass(frozen=True, slots=True)
 class Callbacks:
@@ -58,7 +63,7 @@ class Owner:
     on_change: Callable[[ConfState, ConfChange | ConfChangeV2, int], None]
     on_applied: Callable[[Entries, Mapping[int, object]], None]
     on_restored: Callable[[Snapshot], None]
-    # Set if the storage is the program's own.
+    # Set if the storage may share something with the callbacks.
     turns: Turns | None
 
 
@@ -85,6 +90,8 @@ class Applier:
         self._skips = False
         self._slice_end = 0.0
         self._warns_of_blocking = False
+        # The callbacks that were reported for holding up the storage.
+        self._reported: set[str] = set()
         self._now = 0
         # The name of the suspended callback, if any, and the tick at which it began.
         self._suspended: tuple[str, int] | None = None
@@ -118,9 +125,17 @@ class Applier:
         if self._suspended is not None and self.is_hung and not was_hung:
             text = "node %d: `%s` has not returned for %d election timeouts, and calls wait for it"
             _log.warning(text, self._id, self._suspended[0], _HUNG_ELECTIONS)
+        if self._owner.turns is not None and self._owner.turns.tick() >= self._election_ticks:
+            self._warn_of_waiting_storage()
         is_check_due = self._now % self._election_ticks == 0 and self._queue.empty()
         if is_check_due and self._callbacks.snapshot is not None:
             self._queue.put_nowait(None)
+
+    def _warn_of_waiting_storage(self) -> None:
+        if self._suspended is not None and (name := self._suspended[0]) not in self._reported:
+            self._reported.add(name)
+            text = "node %d: `%s` has held up the storage and the messages for an election timeout"
+            _log.warning(text + _SHARING_ADVICE, self._id, name)
 
     @property
     def is_hung(self) -> bool:
@@ -235,10 +250,11 @@ class Applier:
             self._warns_of_blocking = False
             _log.warning(
                 "node %d: `%s` blocked the node for %.1f s, longer than an election timeout: make "
-                "it `async def`, and pass the slow work to `asyncio.to_thread`",
+                "it `async def`, and pass the slow work to `asyncio.to_thread`%s",
                 self._id,
                 name,
                 seconds,
+                "" if self._owner.turns is None else _SHARING_ADVICE,
             )
         if not isawaitable(result):
             return result

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import errno
 import logging
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
@@ -34,6 +35,9 @@ _FULL_DISK_SECONDS = 1.0
 class Storage(Protocol):
     """The interface for implementing your own log storage for `aio.Node`. One worker thread calls
     its methods, one at a time, and never while a callback of the node runs or is suspended.
+
+    If the storage shares no connection, database or other data with the callbacks, give it the
+    attribute `shares_nothing = True`. `persist` and the callbacks then do not wait for each other.
 
     Most applications need not implement this protocol: DurableStorage keeps the log on disk, and
     MemoryStorage keeps it in memory.
@@ -85,7 +89,9 @@ class NodeLog:
             self._read = storage
         else:
             self._own = storage
-        self.turns = None if self._own is None else Turns(tick_seconds)
+        # The attribute is no member of the protocol, because every storage would then need it.
+        may_share = self._own is not None and getattr(storage, "shares_nothing", False) is not True
+        self.turns = Turns(tick_seconds) if may_share else None
         self._folder = storage.folder if isinstance(storage, DurableStorage) else None
         self._thread = Worker(f"{config.id}-log", self)
         # The worker thread's current storage call, and the tick at which it began. A write that
@@ -153,8 +159,8 @@ class NodeLog:
         """Persist a Ready. Wait and retry while disk space or file descriptors are exhausted."""
         if not ready.entries and ready.hard_state is None and ready.snapshot is None:
             return
-        if self._own is not None and self.turns is not None:
-            async with self.turns.lock:
+        if self._own is not None:
+            async with self.turns or contextlib.nullcontext():
                 await self._in_thread(self._own.persist, ready)
         log, folder = self.read, self._folder
         if not isinstance(log, DurableStorage) or folder is None or not ready.must_sync:
