@@ -11,7 +11,7 @@
  * entries and hard state (term, vote and commit index). It also sends the Ready's messages and
  * applies its committed entries. It then advances the Ready, which tells the node that the work is
  * done. The storage can be a data folder on disk, memory, or the application's own log. The first
- * chapter of this header lists the ten functions that most programs need. The later chapters are
+ * chapter of this header lists the functions that most programs need. The later chapters are
  * reference.
  *
  *     raftcore_error error = RAFTCORE_ERROR_INIT;
@@ -104,7 +104,7 @@
  * says "never grows" has a fixed size. For bindings, raftcore_layouts.txt beside this header lists
  * the offsets of all fields.
  *
- * CHAPTERS. The ten functions that most programs need; Version; Status codes; Errors; Bytes; Log
+ * CHAPTERS. The functions that most programs need; Version; Status codes; Errors; Bytes; Log
  * entries and hard state; Membership; Snapshots; Messages; Configuration; Storage; Custom storage;
  * Log lines; Durable storage; Storing a group's application records and membership in a data
  * folder; Writing and reading snapshots as streams of bytes; Node; Proposals, reads and membership
@@ -132,24 +132,24 @@ extern "C" {
 #endif
 
 /* ------------------------------------------------------------------------------------------------
- * The ten functions that most programs need.
+ * The functions that most programs need.
  *
- * Call the first three functions of the list below at startup, and the other seven in a loop like
+ * Call the first four functions of the list below at startup, and the other seven in a loop like
  * the example at the top of this header. Later chapters declare the functions. The comment on
  * raftcore_ready gives the order in which to handle a Ready's contents.
  *
- * 1. raftcore_storage_open opens or creates the durable log in a data folder. Give every initial
- *    member the same list of voters. The list is stored when the log is created, and ignored
- *    afterwards.
+ * 1. raftcore_storage_open opens or creates the durable log in a data folder.
  * 2. raftcore_config_init fills a configuration with the defaults. Set its id afterwards.
  * 3. raftcore_node_create starts or restarts a node on the storage.
- * 4. raftcore_node_tick advances the node's clock. Call it at a regular interval.
- * 5. raftcore_node_step passes a message from a peer to the node.
- * 6. raftcore_node_propose submits a payload for the log.
- * 7. raftcore_node_poll_ready waits for the next Ready: the work to persist, send and apply.
- * 8. raftcore_node_persist stores the Ready's snapshot, entries and hard state.
- * 9. raftcore_node_apply_conf_change_entry applies a committed membership change.
- * 10. raftcore_node_advance tells the node that the application has finished handling the Ready.
+ * 4. raftcore_node_bootstrap founds the group. Every founder calls it while its log is empty, with
+ *    the same list in the same order. A member that joins later never calls it.
+ * 5. raftcore_node_tick advances the node's clock. Call it at a regular interval.
+ * 6. raftcore_node_step passes a message from a peer to the node.
+ * 7. raftcore_node_propose submits a payload for the log.
+ * 8. raftcore_node_poll_ready waits for the next Ready: the work to persist, send and apply.
+ * 9. raftcore_node_persist stores the Ready's snapshot, entries and hard state.
+ * 10. raftcore_node_apply_conf_change_entry applies a committed membership change.
+ * 11. raftcore_node_advance tells the node that the application has finished handling the Ready.
  *
  * At shutdown, call raftcore_node_destroy and raftcore_storage_destroy. A long-running program also
  * compacts its log, with raftcore_storage_create_snapshot and raftcore_storage_compact. At a
@@ -2257,7 +2257,8 @@ raftcore_status raftcore_node_step_kept(raftcore_node *node,
  *   order, and syncs if must_sync is set; it then dispatches the Ready's messages_after_sync in
  *   order;
  * - the apply thread applies each Ready's snapshot and committed entries, in Ready order; it then
- *   dispatches the Ready's messages_after_apply.
+ *   dispatches the Ready's messages_after_apply. It restores a snapshot only after the append
+ *   thread has stored it durably, or a crash could leave the state ahead of the log.
  *
  * To dispatch a message, send it if its response_number is zero, and otherwise call
  * raftcore_node_storage_response with that number. With asynchronous storage writes, Readies are

@@ -138,7 +138,8 @@ class MembersChanged:
     """A membership change was applied. `change.context` has the proposer's context.
 
     Persist `members` and `index` together. When the node next starts, pass `index` as
-    `Config.membership_index`.
+    `Config.membership_index`. The handler can run during `Storage.persist`, so it needs its own
+    connection to a shared database.
     """
 
     members: ConfState

@@ -9,7 +9,8 @@
 //!   order, and syncs if must_sync is set; it then dispatches the Ready's messages_after_sync in
 //!   order;
 //! - the apply thread applies each Ready's snapshot and committed entries, in Ready order; it then
-//!   dispatches the Ready's messages_after_apply.
+//!   dispatches the Ready's messages_after_apply. It restores a snapshot only after the append
+//!   thread has stored it durably, or a crash could leave the state ahead of the log.
 //!
 //! To dispatch a message, send it if its response_number is zero, and otherwise call
 //! raftcore_node_storage_response with that number. With asynchronous storage writes, Readies are
