@@ -57,7 +57,6 @@ from . import (
     TransferFailed,
     UsageError,
 )
-from ._core import exit_handlers
 from ._core.applier import Applier, Callbacks, Owner
 from ._core.compactor import Compactor
 from ._core.handover import Handover
@@ -66,10 +65,9 @@ from ._core.pacing import Pacing
 from ._core.proposals import Proposals
 from ._core.reads import Reads
 from ._core.sender import Sender, SnapshotTransport, Transport
-from ._core.worker import WorkerStoppedError, stop_workers
 from ._functions import check_not_generator
 from ._host.aio import Group, Host, Session, replicated, restore_backup
-from ._host.exit import _unbuffer
+from ._worker import WorkerStoppedError
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -97,8 +95,6 @@ __all__ = [
 # Set `__module__`, so that tracebacks and pickles name this public module.
 for _public in (Group, Host, Session, SnapshotTransport, Storage, Transport):
     _public.__module__ = __name__
-
-exit_handlers.append(lambda: stop_workers(_unbuffer))
 
 _log = logging.getLogger("raftcore")
 

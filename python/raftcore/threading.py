@@ -38,7 +38,7 @@ from . import (
     StoppedError,
     aio,
 )
-from ._core.worker import Worker, is_thread_refused
+from ._worker import is_executor_stopped, is_thread_refused, run_in_new_worker
 
 if TYPE_CHECKING:
     from types import TracebackType
@@ -129,14 +129,9 @@ def _keep_default_executor(loop: asyncio.AbstractEventLoop) -> None:
         try:
             return run(executor, func, *args)
         except RuntimeError as error:
-            is_late = str(error).endswith(("after shutdown", "after interpreter shutdown"))
-            if executor is not None or not is_late:
+            if executor is not None or not is_executor_stopped(error):
                 raise
-        worker = Worker("callback", loop)
-        worker.start()
-        future = worker.submit(func, *args)
-        worker.stop()
-        return asyncio.wrap_future(future, loop=loop)
+        return asyncio.wrap_future(run_in_new_worker(func, *args), loop=loop)
 
     async def shutdown_default_executor(*arguments: Any, **keywords: Any) -> None:
         try:

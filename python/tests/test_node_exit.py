@@ -8,7 +8,7 @@ import threading
 
 import pytest
 
-from raftcore._core.worker import Worker
+from raftcore._worker import Worker
 
 PRELUDE = """
 import asyncio, atexit, os, threading, time
@@ -84,6 +84,19 @@ def test_an_asyncio_node_starts_after_the_main_thread(output, storage):
     assert output(program) == "compacted True\n"
 
 
+def test_an_asyncio_host_opens_backs_up_and_closes_after_the_main_thread(output):
+    program = """
+    import raftcore.aio
+    async def serve():
+        async with raftcore.aio.Host("data", id=1, members={1: "127.0.0.1:0"}, timeout=60) as host:
+            group = await host.group(raftcore.ReplicatedObject())
+            await group.backup("backup")
+        print(os.path.exists("backup"))
+    after_main(lambda: asyncio.run(serve()))
+    """
+    assert output(program) == "True\n"
+
+
 def test_callbacks_use_to_thread_after_the_main_thread(output):
     program = """
     slow = lambda *entry: asyncio.to_thread(bytes)
@@ -112,7 +125,7 @@ def test_the_exit_waits_for_a_write_unless_it_hangs(output, seconds, limit, expe
     began, storage = threading.Event(), Own()
     node = start(storage)
     worker = node._node._log._thread
-    raftcore._core.worker._EXIT_SECONDS = {limit}
+    raftcore._worker._EXIT_SECONDS = {limit}
     storage.persist = persist
     node.propose(b"begun")
     began.wait()

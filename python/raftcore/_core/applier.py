@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from .._errors import StoppedError
 from .._raftcore import Snapshot, StorageApply
-from .worker import WorkerStoppedError
+from .._worker import WorkerStoppedError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from .._errors import SnapshotOutOfDate
 from .._raftcore import ConfState, DurableStorage, Entry
-from .worker import Worker
+from .._worker import Worker
 
 if TYPE_CHECKING:
     from concurrent.futures import Future

@@ -19,8 +19,8 @@ from .._raftcore import (
     Ready,
     Snapshot,
 )
+from .._worker import Worker
 from .turns import Turns
-from .worker import Worker
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -24,6 +24,7 @@ from typing import (
 from uuid import UUID
 
 from .._errors import NotAccepted, OutcomeUnknown, RaftError, UsageError
+from .._worker import is_executor_stopped, run_in_new_worker
 from . import backups, blocking
 from .lead import FAILED, PAUSE_SECONDS, WATCH_SECONDS
 from .native import HostEvent, Tls, _Mailbox
@@ -96,7 +97,12 @@ class _Options(TypedDict, total=False):
 async def _in_thread(call: Callable[[Event], _Result]) -> _Result:
     """Run `call(stop)` in a thread. On cancellation, set `stop` and wait for `call` to return."""
     stop = Event()
-    work = asyncio.get_running_loop().run_in_executor(None, call, stop)
+    try:
+        work = asyncio.get_running_loop().run_in_executor(None, call, stop)
+    except RuntimeError as error:
+        if not is_executor_stopped(error):
+            raise
+        work = asyncio.wrap_future(run_in_new_worker(call, stop))
     try:
         await asyncio.wait([work])
     except asyncio.CancelledError as cancellation:

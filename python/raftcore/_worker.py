@@ -1,4 +1,4 @@
-"""The threads in which a node waits for the disk, and their end when the program exits.
+"""The threads that run blocking calls for an event loop, and their end when the program exits.
 
 A `ThreadPoolExecutor` refuses calls once the main thread has returned, although other threads may
 keep the program running. It also keeps the process from ending while a call hangs.
@@ -7,7 +7,6 @@ keep the program running. It also keeps the process from ending while a call han
 from __future__ import annotations
 
 import re
-import sys
 import threading
 import time
 import weakref
@@ -16,7 +15,8 @@ from functools import partial
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any
 
-from .._errors import StoppedError
+from ._errors import StoppedError
+from ._exit import handlers, unbuffer
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -25,9 +25,6 @@ if TYPE_CHECKING:
 _EXIT_SECONDS = 5.0
 
 _workers: weakref.WeakKeyDictionary[threading.Thread, Worker] = weakref.WeakKeyDictionary()
-
-# `print` holds no reference to its stream, so a stream that is replaced must not be freed.
-_replaced_streams: list[object] = []
 
 
 class WorkerStoppedError(StoppedError):
@@ -96,7 +93,21 @@ def _run(future: Future[Any], call: Callable[..., Any], *arguments: object) -> N
             future.set_exception(error)
 
 
-def stop_workers(unbuffer: Callable[[str], None]) -> None:
+def is_executor_stopped(error: RuntimeError) -> bool:
+    """Whether a loop's executor has refused a call because the main thread has returned."""
+    return str(error).endswith(("after shutdown", "after interpreter shutdown"))
+
+
+def run_in_new_worker(call: Callable[..., Any], *arguments: object) -> Future[Any]:
+    """Run a call that the executor has refused."""
+    worker = Worker("call", threading.current_thread())
+    worker.start()
+    future = worker.submit(call, *arguments)
+    worker.stop()
+    return future
+
+
+def _stop_workers() -> None:
     """Stop the workers between two calls, so that the exit cuts off only a write that hangs."""
     threads = [it for it in threading.enumerate() if it in _workers and it.is_alive()]
     has_node_thread = any(re.fullmatch(r"raftcore-\d+", it.name) for it in threading.enumerate())
@@ -109,6 +120,8 @@ def stop_workers(unbuffer: Callable[[str], None]) -> None:
     finally:
         if threads or has_node_thread:
             # The callbacks of an open node may still print.
-            _replaced_streams.extend((sys.stdout, sys.stderr))
             unbuffer("stdout")
             unbuffer("stderr")
+
+
+handlers.append(_stop_workers)

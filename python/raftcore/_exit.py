@@ -1,0 +1,38 @@
+"""What hosts and nodes need when the program exits."""
+
+import atexit
+import contextlib
+import io
+import sys
+from collections.abc import Callable
+
+# The exit handlers of modules that `import raftcore` does not load. They run after those that the
+# program has registered since that import, however late their module is loaded.
+handlers: list[Callable[[], None]] = []
+
+# `print` holds no reference to its stream, so a stream that is replaced must not be freed.
+_replaced: list[object] = []
+
+
+@atexit.register
+def _run_handlers() -> None:
+    for handler in handlers:
+        handler()
+
+
+def unbuffer(name: str) -> None:
+    """Replace a standard stream with an unbuffered one, which has no lock.
+
+    Python flushes the standard streams at exit. With a buffered stream, Python would abort the
+    process if a daemon thread held the buffer's lock at that moment.
+    """
+    stream = getattr(sys, name)
+    if stream is None or stream is not getattr(sys, f"__{name}__"):
+        return
+    with contextlib.suppress(OSError, ValueError):
+        raw = open(stream.fileno(), "wb", buffering=0, closefd=False)  # noqa: SIM115
+        unbuffered = io.TextIOWrapper(raw, stream.encoding, stream.errors, write_through=True)
+        stream.flush()
+        _replaced.append(stream)
+        setattr(sys, name, unbuffered)
+        setattr(sys, f"__{name}__", unbuffered)
