@@ -228,8 +228,17 @@ impl Engine {
     }
 
     fn disconnect_strangers(&mut self, env: &mut dyn Environment) {
-        for connection in self.context.peers.recheck_certificates() {
-            self.close(connection, "its certificate covers none of the host's addresses", env);
+        // The directory is outdated until the end of this turn, which calls this method again.
+        if self.context.have_members_changed {
+            return;
+        }
+        for (connection, host) in self.context.peers.recheck_certificates() {
+            // A member that is behind may know only an outdated address of its leader, and needs
+            // the connection to learn the current one.
+            let needs_it = |id| self.groups.running(id).is_some_and(|it| it.is_behind_leader(host));
+            if !self.groups.ids().into_iter().any(needs_it) {
+                self.close(connection, "its certificate covers none of the host's addresses", env);
+            }
         }
     }
 

@@ -249,6 +249,12 @@ impl Running {
         context.warn(self.tag.group, reason);
     }
 
+    /// Whether `host` leads, and may have committed entries that this member has not applied.
+    pub(crate) fn is_behind_leader(&self, host: HostId) -> bool {
+        self.is_led_from(host)
+            && self.health.leader_commit.is_none_or(|commit| self.applied_index() < commit)
+    }
+
     fn leader(&self) -> Option<Route> {
         self.route_to(self.node.soft_state().leader?.into())
     }
