@@ -203,7 +203,7 @@ def test_close_waits_for_a_running_statement(group):
     assert order == [1, 2, 3, "closed"]
 
 
-def test_the_program_can_close_the_connection_only_after_its_host(tmp_path):
+def test_close_is_refused_in_callbacks_and_works_after_the_host(tmp_path):
     kept = []
     with started(tmp_path) as group:
         group.read(lambda machine: kept.append(machine.db))

@@ -51,6 +51,8 @@ def apply(machine, command):
         "db.execute('SELECT * FROM words(?)', ['unknown: a'])",
         "db.execute('SELECT json_extract(1, ?)', ['user-defined is a named parameter'])",
         "db.execute('SELECT 1 LIKE 1 ESCAPE ?', ['long'])",
+        "db.execute('INSERT INTO words VALUES (1)'); "
+        "db.execute('SELECT snippet(words, ?, 1, 1, 1, 1) FROM words(1)', [9])",
         "db.execute('SELECT ntile(?) OVER ()', [0])",
         "db.execute('SELECT CAST(? AS TEXT)', [bytes([255])]).fetchone()",
         "list(db.execute('SELECT 1 LIKE 1 ESCAPE n * 4 FROM t'))",
@@ -74,6 +76,8 @@ def test_a_bad_value_rejects_its_command(machine, command):
         "fail()",
         "db.execute('SELECT unknown(?)', [[]])",
         "db.execute('SELECT 1; SELECT 2')",
+        "db.execute('CREATE VIRTUAL TABLE v USING missing')",
+        "db.execute('CREATE VIRTUAL TABLE v USING fts5(a, tokenize = missing)')",
         "db.execute('SELECT * FROM pragma_user_version')",
         "db.create_function('f', 0, fail); db.execute('SELECT f()')",
         "db.create_aggregate('f', 0, Failing); db.execute('SELECT f()')",

@@ -18,8 +18,10 @@ _RELEASED_TEXTS = (
 )
 # How `sqlite3` reports the failure of a function, an aggregate or a window function.
 _CALLBACK_TEXTS = ("user-defined ", "unable to set result from user-defined ")
+# A virtual table is created only when its statement runs. Other members may have the extension.
+_EXTENSION_TEXTS = ("no such module", "no such tokenizer", "unknown tokenizer")
 # If binding fails while another cursor is being read, `sqlite3` reports that cursor's SQLITE_ROW.
-_FAILED_ON_VALUE = (*_BAD_VALUE, sqlite3.SQLITE_ERROR, sqlite3.SQLITE_ROW)
+_FAILED_ON_VALUE = (*_BAD_VALUE, sqlite3.SQLITE_ERROR, sqlite3.SQLITE_RANGE, sqlite3.SQLITE_ROW)
 _TAG = "_raftcore_is_bad_value"
 _BAD_STATEMENT = (sqlite3.SQLITE_ERROR, sqlite3.SQLITE_AUTH, sqlite3.SQLITE_SCHEMA)
 _FAULT_OF_MACHINE = (
@@ -49,7 +51,8 @@ def tag_if_bad_value(error: BaseException) -> None:
     statement, unless the program or this machine is at fault."""
     # A deeper frame belongs to the program: an adapter, a factory, or a generator of parameters.
     has_deeper_frame = error.__traceback__ and error.__traceback__.tb_next
-    if has_deeper_frame or str(error).startswith(_CALLBACK_TEXTS) or is_fault_of_machine(error):
+    is_program = has_deeper_frame or str(error).startswith(_CALLBACK_TEXTS + _EXTENSION_TEXTS)
+    if is_program or is_fault_of_machine(error):
         return
     # Python 3.14 refuses a sequence for named placeholders, but members with an older one bind it.
     if isinstance(error, sqlite3.ProgrammingError) and "is a named parameter" in str(error):
