@@ -121,7 +121,8 @@ impl Observed {
         let machine = self.subject.machine();
         let deadline = machine.next_deadline();
         self.has_had_deadline.set(self.has_had_deadline.get() || deadline.is_some());
-        // A second digest takes time, so spare it where `next_deadline` can do no harm.
+        // A second digest takes time, so spare it without timers, and for Python, whose
+        // `next_deadline` has already run as part of the batch.
         if let Some(before) = &state
             && self.has_had_deadline.get()
             && !machine.needs_equal_batches()
