@@ -110,18 +110,26 @@ fn a_host_that_cannot_be_dialed_joins_over_its_own_connection() {
 }
 
 #[test]
-fn a_member_keeps_its_leader_while_it_replays_an_outdated_address_of_that_leader() {
-    let mut site = Site::founded(&[1, 2, 3]);
-    site.cluster.stop(3);
-    site.cluster.group(1).add_member(4, &free_address()).unwrap();
-    // The correction must come too late to arrive together with the wrong address.
-    (0..12).for_each(|_| site.cluster.write(1, &"x".repeat(1 << 20)));
-    site.give_name(4);
-    site.start(4, NAME);
-    site.cluster.add(1, 4);
-    site.cluster.group(1).transfer_leadership(4).unwrap();
-    site.start(3, IP);
-    wait_for("host 3 to learn the right address", || {
-        site.cluster.member(3, 4).is_some_and(|it| it.address == site.cluster.addresses[&4])
+fn a_member_keeps_a_connection_while_it_replays_an_outdated_address_of_that_host() {
+    for_each_case([1, 4], |leader| {
+        let mut site = Site::founded(&[1, 2, 3]);
+        site.cluster.stop(3);
+        site.cluster.group(1).add_member(4, &free_address()).unwrap();
+        // The correction must come too late to arrive together with the wrong address.
+        (0..12).for_each(|_| site.cluster.write(1, &"x".repeat(1 << 20)));
+        let address = site.give_name(4);
+        site.start(4, NAME);
+        site.cluster.add(1, 4);
+        site.cluster.group(1).transfer_leadership(leader).unwrap();
+
+        let mut options = site.cluster.options(3);
+        options.tls = Some(site.authority.sign(3, IP));
+        let host = Host::open(site.cluster.path(3), &options).unwrap();
+        wait_for("all hosts to connect", || host.metrics().connections == 3);
+        let group = host.group(1, Box::<List>::default()).unwrap();
+        wait_for("host 3 to learn the right address", || {
+            assert!(!site.cluster.told().iter().any(|line| line.contains("covers none")));
+            group.status().members.iter().any(|member| member.address == address)
+        });
     });
 }

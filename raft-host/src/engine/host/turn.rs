@@ -232,10 +232,11 @@ impl Engine {
         if self.context.have_members_changed {
             return;
         }
-        for (connection, host) in self.context.peers.recheck_certificates() {
-            // A member that is behind may know only an outdated address of its leader, and needs
-            // the connection to learn the current one.
-            let needs_it = |id| self.groups.running(id).is_some_and(|it| it.is_behind_leader(host));
+        for (connection, peer) in self.context.peers.recheck_certificates() {
+            // A member that is behind may know only an outdated address of another member, and may
+            // need this connection to learn the current one.
+            let needs_it =
+                |id| self.groups.running(id).is_some_and(|it| it.may_lack_address_of(peer));
             if !self.groups.ids().into_iter().any(needs_it) {
                 self.close(connection, "its certificate covers none of the host's addresses", env);
             }

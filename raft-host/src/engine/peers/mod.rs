@@ -203,8 +203,8 @@ impl Peers {
     }
 
     /// Checks the certificates of the unverified peers whose addresses are known by now. Returns
-    /// the connections that fail the check, each with the host that it claims to be.
-    pub(crate) fn recheck_certificates(&mut self) -> Vec<(ConnectionId, HostId)> {
+    /// the connections that fail the check, each with its peer.
+    pub(crate) fn recheck_certificates(&mut self) -> Vec<(ConnectionId, Endpoint)> {
         let mut strangers = Vec::new();
         if self.is_joining {
             return strangers;
@@ -215,7 +215,7 @@ impl Peers {
             if addresses.iter().any(|address| connection.covers(address)) {
                 connection.is_unverified = false;
             } else if !addresses.is_empty() {
-                strangers.push((id, remote.host));
+                strangers.push((id, remote.endpoint()));
             }
         }
         strangers

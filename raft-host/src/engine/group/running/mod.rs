@@ -249,10 +249,12 @@ impl Running {
         context.warn(self.tag.group, reason);
     }
 
-    /// Whether `host` leads, and may have committed entries that this member has not applied.
-    pub(crate) fn is_behind_leader(&self, host: HostId) -> bool {
-        self.is_led_from(host)
-            && self.health.leader_commit.is_none_or(|commit| self.applied_index() < commit)
+    /// Whether `peer` is a member whose current address may be in entries that are not applied yet.
+    pub(crate) fn may_lack_address_of(&self, peer: Endpoint) -> bool {
+        let is_member =
+            self.member_at(peer).is_some() || self.leader().is_some_and(|it| it.leads_to(peer));
+        let may_lag = self.health.leader_commit.is_none_or(|commit| self.applied_index() < commit);
+        is_member && may_lag && !self.is_leader()
     }
 
     fn leader(&self) -> Option<Route> {
