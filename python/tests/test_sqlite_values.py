@@ -77,6 +77,8 @@ def test_a_bad_value_rejects_its_command(machine, command):
         "db.execute('SELECT unknown(?)', [[]])",
         "db.execute('SELECT 1; SELECT 2')",
         "db.execute('CREATE VIRTUAL TABLE v USING missing')",
+        "db.execute('CREATE VIRTUAL TABLE v USING fts5(a, missing = 1)')",
+        "db.execute('CREATE VIRTUAL TABLE v USING fts5(a, tokenize = [porter missing])')",
         "db.execute('CREATE VIRTUAL TABLE v USING fts5(a, tokenize = missing)')",
         "db.execute('SELECT * FROM pragma_user_version')",
         "db.create_function('f', 0, fail); db.execute('SELECT f()')",

@@ -19,7 +19,13 @@ _RELEASED_TEXTS = (
 # How `sqlite3` reports the failure of a function, an aggregate or a window function.
 _CALLBACK_TEXTS = ("user-defined ", "unable to set result from user-defined ")
 # A virtual table is created only when its statement runs. Other members may have the extension.
-_EXTENSION_TEXTS = ("no such module", "no such tokenizer", "unknown tokenizer")
+_EXTENSION_TEXTS = (
+    "no such module",
+    "no such tokenizer",
+    "unknown tokenizer",
+    "error in tokenizer constructor",
+    "unrecognized option",
+)
 # If binding fails while another cursor is being read, `sqlite3` reports that cursor's SQLITE_ROW.
 _FAILED_ON_VALUE = (*_BAD_VALUE, sqlite3.SQLITE_ERROR, sqlite3.SQLITE_RANGE, sqlite3.SQLITE_ROW)
 _TAG = "_raftcore_is_bad_value"
