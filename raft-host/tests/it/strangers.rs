@@ -21,11 +21,12 @@ impl Site {
     /// Starts the founders, which know each other by their IP address. Host 1 leads.
     fn founded(members: &[u64]) -> Self {
         let mut cluster = Cluster::new(members);
-        // Under an emulator, a TLS handshake takes longer than the usual timeout of these tests.
-        cluster.change = |options| options.election_timeout = Duration::from_secs(1);
+        // No connection may time out on a busy machine, because a new one is checked anew.
+        cluster.change = |options| options.election_timeout = Duration::from_secs(3);
         let mut site = Self { authority: Authority::new(&cluster.folder), cluster };
         members.iter().for_each(|host| site.start(*host, IP));
         site.cluster.write(1, "secret");
+        members.iter().for_each(|host| assert_eq!(site.cluster.list(*host), "secret"));
         site.cluster.group(1).transfer_leadership(1).unwrap();
         site
     }
@@ -114,8 +115,12 @@ fn a_member_keeps_a_connection_while_it_replays_an_outdated_address_of_that_host
     for_each_case([1, 4], |leader| {
         let mut site = Site::founded(&[1, 2, 3]);
         site.cluster.stop(3);
-        site.cluster.group(1).add_member(4, &free_address()).unwrap();
-        // The correction must come too late to arrive together with the wrong address.
+        site.cluster.add_address(4);
+        site.start(4, IP);
+        site.cluster.group(1).add_learner(4, &site.cluster.addresses[&4]).unwrap();
+        assert_eq!(site.cluster.list(4), "secret");
+        site.cluster.wipe(4);
+        // The new address must come too late to arrive together with the old one.
         (0..12).for_each(|_| site.cluster.write(1, &"x".repeat(1 << 20)));
         let address = site.give_name(4);
         site.start(4, NAME);

@@ -203,8 +203,8 @@ impl Peers {
     }
 
     /// Checks the certificates of the unverified peers whose addresses are known by now. Returns
-    /// the connections that fail the check, each with its peer.
-    pub(crate) fn recheck_certificates(&mut self) -> Vec<(ConnectionId, Endpoint)> {
+    /// the connections that fail the check, each with its peer's id.
+    pub(crate) fn recheck_certificates(&mut self) -> Vec<(ConnectionId, HostId)> {
         let mut strangers = Vec::new();
         if self.is_joining {
             return strangers;
@@ -215,7 +215,7 @@ impl Peers {
             if addresses.iter().any(|address| connection.covers(address)) {
                 connection.is_unverified = false;
             } else if !addresses.is_empty() {
-                strangers.push((id, remote.endpoint()));
+                strangers.push((id, remote.host));
             }
         }
         strangers

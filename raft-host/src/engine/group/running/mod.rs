@@ -250,9 +250,8 @@ impl Running {
     }
 
     /// Whether `peer` is a member whose current address may be in entries that are not applied yet.
-    pub(crate) fn may_lack_address_of(&self, peer: Endpoint) -> bool {
-        let is_member =
-            self.member_at(peer).is_some() || self.leader().is_some_and(|it| it.leads_to(peer));
+    pub(crate) fn may_lack_address_of(&self, peer: HostId) -> bool {
+        let is_member = self.members().iter().any(|it| it.host == peer) || self.is_led_from(peer);
         let may_lag = self.health.leader_commit.is_none_or(|commit| self.applied_index() < commit);
         is_member && may_lag && !self.is_leader()
     }
