@@ -113,7 +113,7 @@ check: ## format, lints and tidy: two minutes the first time
 	python3 tools/test_tidy.py
 	tools/tidy.py
 
-conformance: ### play our scenarios, and etcd's from RAFTCORE_ETCD_SCENARIOS; or those in DIR=folder
+conformance: ### play our scenarios, and etcd's from its Go module or those in DIR=folder
 	cargo run --locked --quiet --bin conformance -- $(DIR)
 
 scenario: ### play one scenario: F=file; REWRITE=1 accepts what comes out of our own

@@ -110,13 +110,14 @@ impl Folder {
 /// Shows the outputs that differ from the expected ones.
 fn differences(name: &str, script: &Script, outputs: &[String]) -> String {
     let pairs = script.directives().iter().zip(outputs);
-    let different: Vec<_> = pairs.filter(|(directive, got)| directive.expected != **got).collect();
+    let different: Vec<_> =
+        pairs.filter(|(directive, got)| without_log(&directive.expected) != **got).collect();
     let mut text = String::new();
     for (directive, got) in different.iter().take(SHOWN) {
         // Writing to a string never fails.
         let _ = writeln!(text, "{name}:{}: {}", directive.line, headline(directive));
         let _ = writeln!(text, "--- expected\n+++ got");
-        text.push_str(&diff::unified(&directive.expected, got));
+        text.push_str(&diff::unified(&without_log(&directive.expected), got));
         text.push('\n');
     }
     if different.len() > SHOWN {
@@ -124,6 +125,17 @@ fn differences(name: &str, script: &Script, outputs: &[String]) -> String {
         let _ = writeln!(text, "{name}: {more} more outputs differ from the expected ones\n");
     }
     text
+}
+
+/// Removes the lines of etcd's logger from an expected output, because raftcore words its events
+/// differently. An output that has only such lines becomes `ok`.
+fn without_log(expected: &str) -> String {
+    let is_log = |line: &str| {
+        let first_word = line.trim_start().split_once(' ');
+        matches!(first_word, Some(("DEBUG" | "INFO" | "WARN" | "ERROR" | "FATAL", _)))
+    };
+    let kept: String = expected.split_inclusive('\n').filter(|line| !is_log(line)).collect();
+    if kept.is_empty() && !expected.is_empty() { "ok\n".to_owned() } else { kept }
 }
 
 /// Formats a directive's command and arguments as one line.
