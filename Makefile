@@ -104,13 +104,15 @@ test-dist: ### install and use what make dist has written, also under emulators
 	tests/packages/dist/c dist
 	tools/platforms/run --packages
 
-check: ## format, lints and tidy: two minutes the first time
+check: tidy ## format, lints and tidy: two minutes the first time
 	cargo fmt --all --check
 	cargo fmt --all --check --manifest-path benches/Cargo.toml
 	cargo clippy --workspace --all-targets --locked --quiet -- -D warnings
 	RUSTDOCFLAGS="-D warnings" cargo doc --locked --quiet --no-deps -p raftcore -p raftcore-blocks \
 		-p raftcore-log -p raftcore-host -p raft-sim --features raftcore-host/serde,raftcore-host/tracing
 	python3 tools/test_tidy.py
+
+tidy:
 	tools/tidy.py
 
 conformance: ### play our scenarios, and etcd's from its Go module or those in DIR=folder

@@ -16,6 +16,7 @@ class Level(Enum):
     """The level of a test command, which decides the make target that runs it. All levels except
     SOAK use fixed seeds."""
 
+    DEMO = "make demo"
     QUICK = "make test"
     CI = ".ci/run, after make test"
     LONG = "make test-long"
@@ -28,6 +29,8 @@ class Part:
     until one fails."""
 
     name: str
+    demo: str = ""
+    """Commands that `make demo` already runs, so they run only if the suite is named."""
     quick: str = ""
     ci: str = ""
     long: str = ""
@@ -42,7 +45,7 @@ class Part:
     core."""
 
     def commands(self, levels: set[Level]) -> list[str]:
-        texts = zip(Level, (self.quick, self.ci, self.long, self.soak), strict=True)
+        texts = zip(Level, (self.demo, self.quick, self.ci, self.long, self.soak), strict=True)
         lines = (line for level, text in texts if level in levels for line in text.splitlines())
         return [line.strip() for line in lines if line.strip()]
 
@@ -81,7 +84,9 @@ SLOW_TESTS = ["interruptions::", "soak::", "space::a_disk_of_the_documented"]
 LONG_TEST = "the_same_seed_reproduces_the_same_simulation_run"
 RUST_TESTS = "cargo test --workspace --exclude raft-sim --locked --no-fail-fast"
 # raftcore-interop-host has no tests. It gives the dependencies the features that they have above.
-SIM_TESTS = "cargo test -p raft-sim -p raftcore-interop-host --locked --no-fail-fast"
+# The part raft-sim plays the scenarios.
+SIM_TESTS = ("cargo test -p raft-sim -p raftcore-interop-host --locked --no-fail-fast -- "
+             "--skip our_own_scenarios_pass")
 
 # The longest test suites come first, so that no long suite runs alone at the end.
 PARTS = [
@@ -104,10 +109,11 @@ PARTS = [
         python/check types""", long="""
         python/check pytest
         python/check wheel""", after=BUILD),
-    Part("check", quick="tools/tidy.py", ci="make --silent check"),
+    Part("check", quick="tools/tidy.py", ci="make --silent --old-file=tidy check"),
     Part("raft-sim", quick=f"""
         {SIM_DEBUG} --seeds 1..101 --jobs 1 --summary
-        make --silent conformance""", ci=f"{SIM} --seeds 1..3001 --jobs 1 --summary", long=f"""
+        make --silent conformance""",
+         ci=f"{SIM} --seeds 101..3001 --jobs 1 --summary", long=f"""
         {SIM_DEBUG} {HASHES} > target/sim-debug.txt
         {SIM_RELEASE} {HASHES} > target/sim-release.txt
         test -s target/sim-debug.txt
@@ -133,7 +139,7 @@ PARTS = [
         {C_LIBRARY}
         NO_VALGRIND=1 KINDS=shared raft-ffi/tests/c/run""", ci=f"""
         {C_LIBRARY}
-        NO_VALGRIND=1 raft-ffi/tests/c/run
+        NO_VALGRIND=1 LINKS=static raft-ffi/tests/c/run
         ONLY_VALGRIND=1 raft-ffi/tests/c/run target/debug {C_TESTS_OF_DEBUG_BUILD}""", long=f"""
         {C_LIBRARY}
         ONLY_VALGRIND=1 raft-ffi/tests/c/run target/release""", waits=True),
@@ -155,9 +161,9 @@ PARTS = [
     Part("tests/releases/behaviour", ci="tests/releases/behaviour/run",
          long="tests/releases/behaviour/run --older"),
     Part("tests/releases/api", ci="tests/releases/api/run python go", after=BUILD),
-    Part("tests/releases/abi", ci="""
+    Part("tests/releases/abi", ci=f"""
         tests/releases/abi/run
-        cargo test --locked --quiet -p raftcore-ffi --test abi -- --ignored""",
+        {RUST_TESTS} --quiet --test abi -- --ignored""",
          long="tests/releases/abi/run", after=BUILD),
     Part("tests/peers/etcd", ci="tests/peers/etcd/run"),
     Part("tests/peers/raft-rs", long="tests/peers/raft-rs/run",
@@ -186,7 +192,7 @@ PARTS = [
     Part("tests/host/languages", ci="tests/host/languages/run",
          long="tests/host/languages/run", after=BUILD, waits=True),
     Part("tests/host/operations", ci="tests/host/operations/run", waits=True),
-    Part("examples/core/demo", quick=f"{DEMO} --seed 1", ci=f"{DEMO} --seed 1 --kills 5",
+    Part("examples/core/demo", demo=f"{DEMO} --seed 1", quick=f"{DEMO} --seed 1 --kills 5",
          long=f"{DEMO} --seed 1 --kills 5",
          soak=f"{DEMO} --seed $SEED --kills $((DURATION / 3 + 1))", after=BUILD, waits=True),
     Part("tests/services/member", quick="tests/services/member/run", after=BUILD, waits=True),

@@ -249,7 +249,7 @@ def levels_of(options: argparse.Namespace) -> set[Level]:
         return {Level.SOAK}
     if options.rest or options.long:
         return {Level.CI if options.rest else Level.LONG}
-    return {Level.QUICK, Level.CI} if options.folders else {Level.QUICK}
+    return {Level.DEMO, Level.QUICK, Level.CI} if options.folders else {Level.QUICK}
 
 
 def main() -> int:
