@@ -145,9 +145,9 @@ PARTS = [
         ONLY_VALGRIND=1 raft-ffi/tests/c/run target/release""", waits=True),
     Part("raft-ffi/tests/cpp", ci=f"""
         {C_LIBRARY}
-        NO_VALGRIND=1 raft-ffi/tests/cpp/run""", long=f"""
+        ONLY=ci raft-ffi/tests/cpp/run""", long=f"""
         {C_LIBRARY}
-        ONLY_VALGRIND=1 raft-ffi/tests/cpp/run target/release"""),
+        ONLY=long raft-ffi/tests/cpp/run target/release"""),
     Part("benches", ci=f"""
         {BENCH_LINTS}
         cargo update --workspace --locked --quiet --manifest-path benches/log/Cargo.toml
@@ -196,5 +196,5 @@ PARTS = [
          long=f"{DEMO} --seed 1 --kills 5",
          soak=f"{DEMO} --seed $SEED --kills $((DURATION / 3 + 1))", after=BUILD, waits=True),
     Part("tests/services/member", quick="tests/services/member/run", after=BUILD, waits=True),
-    Part("tests/services/page", ci="tests/services/page/run", after=BUILD, waits=True),
+    Part("tests/services/page", long="tests/services/page/run", after=BUILD, waits=True),
 ]
