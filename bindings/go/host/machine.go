@@ -30,7 +30,7 @@ type StateMachine interface {
 	// it before changing any state. Any other error stops this member.
 	Apply(command []byte, at At) ([]byte, error)
 	// Save writes a snapshot of the whole state, which is used for restarts and for members that
-	// are behind. After an error the host retries later. The writer fails once Save has returned.
+	// are behind. After an error the host retries later. Finish writing before Save returns.
 	Save(io.Writer) error
 	// Restore replaces the whole state with a snapshot that Save wrote, on this member or another.
 	// An error stops this member. Do not use the reader after Restore has returned: it then yields

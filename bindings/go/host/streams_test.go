@@ -40,35 +40,34 @@ func wantEnded(t *testing.T, err error) {
 	}
 }
 
-func TestTheSnapshotWriterIsUnusableOnceSaveHasReturned(t *testing.T) {
+func TestALateWriteToTheSnapshotWriterReachesNoSnapshot(t *testing.T) {
 	t.Parallel()
-	var kept io.Writer
-	saved(t, func(w io.Writer) error { kept = w; return nil })
-	for _, size := range []int{1, 1 << 17} {
-		_, err := kept.Write(make([]byte, size))
-		wantEnded(t, err)
+	var first io.Writer
+	folder := t.TempDir()
+	h, group := open(t, folder, alone(), streaming{save: func(w io.Writer) error {
+		if first == nil {
+			first = w
+		} else {
+			_, _ = first.Write([]byte("late")) // This fits into the buffer.
+			_, err := first.Write(make([]byte, 1<<17))
+			wantEnded(t, err)
+		}
+		_, err := io.WriteString(w, "state")
+		return err
+	}})
+	for index := range uint64(2) {
+		propose(t, group, "", "")
+		returns(t, index+1)(group.Snapshot(t.Context()))
 	}
-}
-
-func TestSnapshotWritesFromAGoroutineFailOnceSaveHasReturned(t *testing.T) {
-	t.Parallel()
-	for _, size := range []int{100, 1 << 17} {
-		ended := make(chan error, 1)
-		saved(t, func(w io.Writer) error {
-			begun := make(chan struct{})
-			go func() {
-				block := make([]byte, size)
-				_, err := w.Write(block)
-				for close(begun); err == nil; {
-					_, err = w.Write(block)
-				}
-				ended <- err
-			}()
-			<-begun
-			return nil
-		})
-		wantEnded(t, <-ended)
+	if err := h.Close(); err != nil {
+		t.Fatal(err)
 	}
+	var restored []byte
+	open(t, folder, alone(), streaming{restore: func(r io.Reader) (err error) {
+		restored, err = io.ReadAll(r)
+		return err
+	}})
+	returns(t, "state")(string(restored), nil)
 }
 
 func TestAGoroutineStillReadingTheSnapshotGetsAnErrorOnceRestoreReturns(t *testing.T) {

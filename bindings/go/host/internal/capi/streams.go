@@ -16,24 +16,15 @@ import "C"
 
 import (
 	"bufio"
+	"errors"
 	"io"
-	"reflect"
 	"sync"
 )
 
 const streamBufferBytes = 64 << 10
 
-// endedError reports that a snapshot stream was used after Save or Restore returned. Its only value
-// is errEnded, a nil *endedError. The pointer is nil so that seal can store the error with a
-// single-word write while another goroutine may be reading it.
-type endedError struct{}
-
-func (*endedError) Error() string {
-	return "the stream of a snapshot was used after Save or Restore had returned: finish with " +
-		"it before you return, also in other goroutines, or copy it"
-}
-
-var errEnded error = (*endedError)(nil)
+var errEnded = errors.New("the stream of a snapshot was used after Save or Restore had returned: " +
+	"finish with it before you return, also in other goroutines, or copy it")
 
 // write writes to a raftcore_output.
 func write(to *C.raftcore_output, data []byte) error {
@@ -68,45 +59,21 @@ func (o *output) end() {
 	o.to = nil
 }
 
-// withWriter calls save with a buffered writer on the C output. The writer is valid only until save
-// returns.
+// withWriter calls save with a buffered writer on the C output. After save returns, the writer
+// accepts bytes until its buffer is full, and then fails. Those bytes are never stored.
 func withWriter(to *C.raftcore_output, save func(io.Writer) error) error {
 	out := &output{to: to}
+	defer out.end() // In case save panics.
 	writer := bufio.NewWriterSize(out, streamBufferBytes)
 	buffer := writer.AvailableBuffer()
-	var buffered int
-	err := func() error {
-		defer func() {
-			out.end()
-			buffered = seal(writer)
-		}()
-		return save(writer)
-	}()
-	if err != nil {
+	if err := save(writer); err != nil {
 		return err
 	}
-	// Flush the remaining bytes. This also reports an earlier failed write, because the library
-	// remembers the failure.
-	return write(to, buffer[:buffered])
-}
-
-// seal makes all later calls on a writer fail, and returns the number of bytes in its buffer.
-//
-// Another goroutine may still be using the writer. Flush or Reset would move the buffer position
-// and make that goroutine panic. So seal only sets the writer's unexported error field. It uses
-// reflection, because bufio has no method for that. The other goroutine cannot see a torn write:
-// errEnded wraps a nil pointer, so the assignment changes only one word (the type) of the interface
-// value.
-//
-//go:norace
-func seal(writer *bufio.Writer) int {
-	field := reflect.ValueOf(writer).Elem().FieldByName("err")
-	if field.IsValid() && field.Type() == reflect.TypeFor[error]() {
-		if failure := (*error)(field.Addr().UnsafePointer()); *failure == nil {
-			*failure = errEnded
-		}
-	}
-	return writer.Buffered()
+	out.end()
+	// Write the remaining bytes without Flush, which would move the buffer position under a
+	// goroutine that is still writing, and could make it panic. This also reports an earlier failed
+	// write, because the library remembers the failure.
+	return write(to, buffer[:writer.Buffered()])
 }
 
 // input is an io.Reader that reads from a raftcore_input until [input.end] is called. mu is held
