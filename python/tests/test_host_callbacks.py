@@ -368,6 +368,23 @@ def test_a_replaced_source_file_neither_hides_a_return_nor_supplies_one(host, tm
         bad.snapshot()
 
 
+@pytest.mark.parametrize(
+    ("body", "answer"),
+    [
+        (" print(1)\n return None", True),
+        (" with self.lock:\n  return None", None),
+        (" try:\n  print(2)\n finally:\n  print()", None),
+        (" while True:\n  print(3)", False),
+    ],
+)
+def test_without_source_a_nop_is_taken_neither_for_a_return_nor_for_its_absence(body, answer):
+    from raftcore._host.bytecode import has_return
+
+    names = {}
+    exec(f"def save(self):\n{body}\n", names)
+    assert has_return(names["save"]) is answer
+
+
 def test_snapshots_keep_failing_after_only_the_source_file_was_corrected(host, tmp_path):
     file = tmp_path / "program.py"
     group = host.group(machine_from_file(file, " try:\n  list(self.jobs)\n finally:\n  print()"))

@@ -7,6 +7,7 @@ import ast
 import dis
 import inspect
 from contextlib import suppress
+from functools import cache
 from itertools import pairwise
 from types import CodeType, MethodType
 
@@ -14,9 +15,6 @@ from types import CodeType, MethodType
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
-
-# The answers of `has_return` are kept, because a file may be replaced while the program runs.
-_returns: dict[object, bool | None] = {}
 
 
 def _code(function: Any) -> CodeType | None:
@@ -46,18 +44,18 @@ def does_nothing(function: object) -> bool:
 
 def has_return(function: object) -> bool | None:
     """Whether the function has a `return` statement, even `return None`."""
-    if (code := _code(function)) and code not in _returns:
-        _returns[code] = _has_return(code)
-    return _returns.get(code)
+    return _has_return(code) if (code := _code(function)) else None
 
 
+# The answers are kept, because a file may be replaced while the program runs.
+@cache
 def _has_return(code: CodeType) -> bool | None:
     """Look for `return` in the source, if that compiles to `code`. Otherwise estimate the answer.
 
     An explicit `return None` compiles to the same instructions as the implicit return at the end of
     a function. Only their source positions differ. The implicit return reuses the position of
-    another instruction, while an explicit `return` has a position of its own. After optimisation,
-    only a NOP may be left at that position. The estimate takes the NOP of `try` or `pass` for one.
+    another instruction, while an explicit `return` has a position of its own. If only a NOP has its
+    own position, the answer is None: optimisation leaves a NOP for `return`, `try` or `pass` alike.
     """
     with suppress(OSError, SyntaxError, ValueError):
         tree = ast.parse("".join(inspect.findsource(code)[0]))
@@ -83,7 +81,8 @@ def _has_return(code: CodeType) -> bool | None:
     if any(it.positions is None or it.positions.col_offset is None for it in returning):
         return None
     others = {it.positions for it in instructions if it not in returning}
-    return any(it.positions not in others for it in returning)
+    alone = {it.opname for it in returning if it.positions not in others}
+    return None if alone == {"NOP"} else bool(alone)
 
 
 def uses_argument(function: Any) -> bool | None:
