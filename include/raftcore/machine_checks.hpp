@@ -80,8 +80,10 @@ inline void warn_of_half_durable(function_kind persist, function_kind persisted,
 inline thread_local std::optional<std::array<function_kind, 3>> reported_kinds;
 
 // host::open_group gets only a pointer to the base class, and must not call a function merely to
-// see whether it is overridden. So it compares virtual tables, where their layout is the plain one
-// of the Itanium C++ ABI (sections 2.3 and 2.5).
+// see whether it is overridden. The default functions cannot report a missing override either: a
+// correct override may call them, and the host never calls `persist` if `is_durable` is missing.
+// So open_group compares virtual tables, where their layout is the plain one of the Itanium C++ ABI
+// (sections 2.3 and 2.5).
 #if defined(__GXX_ABI_VERSION) && !defined(_MSC_VER) && !defined(__Fuchsia__) && \
     !defined(__PTRAUTH__) && !defined(__arm64e__) && (defined(__x86_64__) || defined(__aarch64__))
 inline constexpr bool has_plain_tables = true;

@@ -580,6 +580,34 @@ static void half_durable_state_machine_gets_a_warning_in_each_way_of_opening(con
                 "persisted but no persist,"));
 }
 
+/// A correct state machine that is durable only if it has a database. Its overrides call the
+/// default functions.
+struct delegating : list {
+    bool has_database = false;
+    int recalls = 0;
+    std::string mark;
+    bool is_durable() const override { return has_database || list::is_durable(); }
+    void persist(std::string_view now) override { list::persist(now), mark = now; }
+    std::string persisted() override { return ++recalls, mark.empty() ? list::persisted() : mark; }
+};
+
+static void overrides_that_call_the_defaults_get_no_warning_and_no_extra_call(const temporary &root)
+{
+    raftcore::host_options options = alone();
+    options.on_event = [](const raftcore_event &) {};
+    for (const bool has_database : {false, true}) {
+        const auto machine = std::make_shared<delegating>();
+        machine->has_database = has_database;
+        const std::string said = warnings_of([&] {
+            host all = host::open(root / (has_database ? "with" : "without"), options).value();
+            OK(all.open_group(1, machine).value().propose("job", PATIENCE));
+            OK(all.close());
+        });
+        CHECK(said.empty() && machine->recalls == (has_database ? 1 : 0));
+        CHECK(machine->mark.empty() != has_database);
+    }
+}
+
 // Existing applications may rely on the following properties of the API's types.
 static_assert(std::is_same_v<raftcore::event, raftcore_event>);
 static_assert(std::is_member_function_pointer_v<decltype(&host::open_group)>);
@@ -634,6 +662,7 @@ int main()
     long_failure_reason_is_not_truncated(root);
     misdeclared_state_machine_gets_a_warning(root);
     half_durable_state_machine_gets_a_warning_in_each_way_of_opening(root);
+    overrides_that_call_the_defaults_get_no_warning_and_no_extra_call(root);
     stop_signal_wait_with_max_timeout_does_not_overflow();
 #ifndef RAFTCORE_NO_EXCEPTIONS
     exception_in_a_read_or_callback_does_not_stop_the_group(root);
