@@ -330,3 +330,20 @@ impl std::fmt::Debug for Engine {
             .finish_non_exhaustive()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use raftcore_log::SimDisk;
+
+    use super::*;
+
+    impl Context {
+        /// The context of a host with the default timeouts, on a simulated disk.
+        pub(crate) fn simulated() -> Self {
+            let mut options = Options::new(1, [(1, "127.0.0.1:0")]);
+            (options.log.segment_bytes, options.log.reserve_bytes) = (32 << 10, 32 << 10);
+            let folder = Folder::open_on(Arc::new(SimDisk::new(1)), &options.log).unwrap();
+            Engine::new(&options, folder, "", 1).unwrap().context
+        }
+    }
+}

@@ -17,8 +17,7 @@ impl Proposals {
         assert_eq!(self.queued_bytes, queued, "the bytes of the queued commands");
         let in_flight: usize = self.commands_in_flight().map(Proposal::bytes).sum();
         assert_eq!(self.in_flight_bytes, in_flight, "the bytes of the commands in flight");
-        let count = self.commands_in_flight().count();
-        assert_eq!(self.window.in_flight as usize, count, "the number of commands in flight");
+        self.window.check(self.commands_in_flight().count());
         let mut next = 1;
         for flight in &self.in_flight {
             assert!(flight.first >= next, "two commands in flight are out of order");

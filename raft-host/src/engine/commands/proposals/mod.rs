@@ -534,7 +534,7 @@ impl Proposals {
             return;
         }
         let last_applied = self.last_applied;
-        let committed = now + self.window.round_trip.min(longest_round_trip);
+        let committed = now + self.window.round_trip().min(longest_round_trip);
         self.refuse_queued(out, |it| {
             let is_late = it.deadline <= committed + now.saturating_sub(it.began) / 3;
             let is_overtaken = it.number < last_applied;

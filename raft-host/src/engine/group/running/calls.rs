@@ -165,14 +165,13 @@ impl Running {
     }
 
     fn tick_window(&mut self, context: &Context) {
-        let round = self.work.apply_wait.round(context);
         let window = &mut self.calls.proposals.window;
         if !self.to_apply.is_empty() {
-            window.has_idled = false;
+            window.set_idled(false);
         } else if self.paging.bytes == 0 {
-            window.has_idled = true;
+            window.set_idled(true);
         }
-        window.tick(round, self.health.from_leader.wait, context);
+        window.tick(self.work.apply_wait.round(context), self.health.from_leader.wait, context);
     }
 
     /// Completes the calls whose condition is met, and fails those whose deadline has passed.

@@ -125,7 +125,7 @@ impl Running {
             is_alone: context.backlog_bytes == self.backlog.bytes,
         });
         self.work.has_read_last = false;
-        self.calls.proposals.window.committed = self.paging.waits_since;
+        self.calls.proposals.window.on_applying(self.paging.waits_since);
         let mut application = Box::new(Application::new(batches, after, &mut self.applied.state));
         let skipped = self.skips.commands();
         let done = skipped.partition_point(|command| *command <= self.applied.state.commands);
