@@ -81,7 +81,7 @@ MISTAKES = [
      "space::the_leader_stops_keeping_entries",
      "snapshots/schedule.rs", "lag < earlier", "lag < earlier.max(u64::MAX)"),
     ("an unused snapshot file is not deleted", "space::a_local_snapshot", "disk.rs",
-     "storage.discard_snapshot(snapshot);", "let _ = (storage, snapshot);"),
+     "storage.discard_snapshot(&snapshot);", "let _ = (storage, snapshot);"),
     ("one snapshot that can never fit on the disk makes all groups take snapshots",
      "space::a_snapshot_that_can_never_fit", "space/mod.rs",
      "bytes <= self.limits.free_without_log",

@@ -219,9 +219,11 @@ impl Disk {
 
     /// Removes the file of a snapshot that was written or received, unless the log already
     /// references that file.
-    pub(crate) fn discard_snapshot(&self, group: GroupId, snapshot: &Snapshot) {
-        if let Ok(storage) = self.folder.group(group.0) {
-            storage.discard_snapshot(snapshot);
+    pub(crate) fn discard_snapshot(&self, group: GroupId, written: Option<Snapshot>) {
+        if let Some(snapshot) = written
+            && let Ok(storage) = self.folder.group(group.0)
+        {
+            storage.discard_snapshot(&snapshot);
         }
     }
 }

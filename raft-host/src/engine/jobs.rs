@@ -191,8 +191,9 @@ impl Work {
     /// Returns the group, if any, that must wait for this job's result before it can be closed.
     pub(super) fn group(&self) -> Option<GroupId> {
         match self {
-            Self::Call { group, .. } | Self::Drop { group, .. } => Some(*group),
-            Self::CheckChunk { group, .. } => Some(*group),
+            Self::Call { group, .. }
+            | Self::Drop { group, .. }
+            | Self::CheckChunk { group, .. } => Some(*group),
             Self::SaveCopy { save, .. } => Some(GroupId(save.storage.id())),
             Self::Fetch { storage } => Some(GroupId(storage.id())),
             Self::ReadChunk { .. } | Self::WriteChunk { .. } => None,

@@ -293,12 +293,12 @@ impl Engine {
                 if group.on_called(machine, output, &mut self.context) {
                     self.to_open.push_back(id);
                 }
-                written.iter().for_each(|it| self.context.disk.discard_snapshot(id, it));
+                self.context.disk.discard_snapshot(id, written);
             }
             Finished::CopySaved { group, saved } => {
                 let written = saved.as_ref().ok().map(|(snapshot, _)| snapshot.clone());
                 self.with_running(group, |group, context| group.on_saved(saved, context));
-                written.iter().for_each(|it| self.context.disk.discard_snapshot(group, it));
+                self.context.disk.discard_snapshot(group, written);
             }
             Finished::Dropped { group } => {
                 self.groups.touch(group);
@@ -324,7 +324,7 @@ impl Engine {
                 // Delete the received snapshot file unless the log now references it. The file is
                 // unused if the transfer was cancelled, or if the Raft node ignored the snapshot
                 // because it is outdated or the node already has its entries.
-                written.iter().for_each(|it| self.context.disk.discard_snapshot(group, it));
+                self.context.disk.discard_snapshot(group, written);
             }
         }
     }

@@ -11,7 +11,6 @@ use super::hand_over::{HandOver, Reason};
 use super::health::Contact;
 use crate::engine::commands::clock;
 use crate::engine::context::Context;
-use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
 use crate::engine::formats::command::{self, Kind, Origin, PartWriter};
 use crate::engine::formats::decision::Decision;
@@ -137,18 +136,18 @@ impl Running {
     }
 
     /// Executes the next step of a membership change, if one may be due.
-    pub(super) fn lead(&mut self, context: &mut Context) -> Result<(), Failure> {
+    pub(super) fn lead(&mut self, context: &mut Context) {
         if self.is_leader() && self.must_hand_over(context) {
             self.hand_over(Reason::Requested, context);
         }
         let Some(leadership) = self.leadership.as_mut().filter(|it| it.should_plan) else {
-            return Ok(());
+            return;
         };
         leadership.should_plan = false;
         let applied = self.applied.position;
         let last_step = leadership.last_step;
         if last_step > applied.index || self.applied.configuration.is_joint() {
-            return Ok(());
+            return;
         }
         let status = self.node.status();
         self.prepare_plan(context);
@@ -166,7 +165,6 @@ impl Running {
             self.wake(context);
             self.take(step, context);
         }
-        Ok(())
     }
 
     /// Updates the inputs for planning the next membership change: how long the oldest removal has

@@ -92,7 +92,7 @@ pub(super) fn configuration_at(
     };
     let log = storage.clone().with_blocking_reads(true);
     while at < index {
-        for entry in log.entries(at.next(), index.next(), PAGE_BYTES)?.iter() {
+        for entry in &log.entries(at.next(), index.next(), PAGE_BYTES)? {
             configuration = configuration_after(entry, &configuration).unwrap_or(configuration);
             at = entry.index;
         }

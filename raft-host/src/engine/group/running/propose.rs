@@ -42,7 +42,7 @@ impl Running {
         if self.calls.needs_leader() {
             self.wake(context);
         }
-        self.lead(context)?;
+        self.lead(context);
         // A host normally registers its address with the group on a tick. With `single_thread`, the
         // first command arrives before the first tick, so register the address now. Applications
         // written for raftcore 0.1.1 expect the status to show the address after their first
