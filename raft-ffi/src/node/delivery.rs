@@ -53,18 +53,17 @@ impl<'a> Delivery<'a> {
 
     /// Delivers a message to the node `to`, either now or later in `finish`. Delivery is deferred
     /// if the node is locked, has storage callbacks, or must notify a listener such as a waiting
-    /// thread. It is also deferred if an earlier delivery was deferred or has failed. `message` is
-    /// a closure so that the message is built in place, without a copy.
+    /// thread. It is also deferred if an earlier delivery was deferred or has failed.
     #[inline]
-    pub(crate) fn hand(&mut self, to: &'a Handle, message: impl FnOnce() -> Message) {
+    pub(crate) fn hand(&mut self, to: &'a Handle, message: &Message) {
         if self.rest.is_none()
             && let Some(to) = to.try_lock()
         {
-            if let Err(failure) = to.with_unheard(|to| to.step_shared(message)) {
+            if let Err(failure) = to.with_unheard(|to| to.step_shared(message.clone())) {
                 self.note(failure);
             }
         } else {
-            self.hand_later(to, message());
+            self.hand_later(to, message.clone());
         }
     }
 
@@ -82,35 +81,11 @@ impl<'a> Delivery<'a> {
     /// `messages`.
     #[inline]
     pub(crate) fn take_from(&mut self, messages: &mut Vec<Message>) {
-        if !messages.is_empty() {
-            self.take_some(messages);
-        }
-    }
-
-    /// Delivers messages by moving each one directly out of `messages`. This is faster than
-    /// `Vec::drain`, which would copy each message twice. The second copy would stall the CPU until
-    /// the first copy has completed.
-    #[inline(never)]
-    fn take_some(&mut self, messages: &mut Vec<Message>) {
-        let count = messages.len();
-        let mut kept = 0;
-        // SAFETY: the length of `messages` is zero during the loop, and each message is moved
-        // exactly once. Undelivered messages are moved to the front, and the length is then set to
-        // their count.
-        unsafe {
-            messages.set_len(0);
-            let first = messages.as_mut_ptr();
-            for at in 0..count {
-                let message = first.add(at);
-                if let Some(to) = self.find((*message).to) {
-                    self.hand(to, || message.read());
-                } else {
-                    first.add(kept).copy_from(message, 1);
-                    kept += 1;
-                }
-            }
-            messages.set_len(kept);
-        }
+        messages.retain(|message| {
+            let Some(to) = self.find(message.to) else { return true };
+            self.hand(to, message);
+            false
+        });
     }
 
     /// Delivers the deferred messages, and returns the first failure. The caller must hold no lock.
@@ -127,7 +102,7 @@ impl Rest<'_> {
     #[cold]
     fn finish(mut self) -> Result<(), Failure> {
         for (to, message) in std::mem::take(&mut self.late) {
-            if let Err(failure) = to.call(|to| to.step_shared(|| message)) {
+            if let Err(failure) = to.call(|to| to.step_shared(message)) {
                 self.failure.get_or_insert(failure);
             }
         }

@@ -58,8 +58,7 @@ impl State {
     /// Handles a message from another node in this process. The message may contain kept payloads:
     /// their bytes stay in the application's memory, and the library knows only their lengths.
     #[inline]
-    pub(crate) fn step_shared(&mut self, message: impl FnOnce() -> Message) -> Result<(), Failure> {
-        let message = message();
+    pub(crate) fn step_shared(&mut self, message: Message) -> Result<(), Failure> {
         if self.needs_payloads() {
             refuse_kept(&message)?;
         }

@@ -144,7 +144,7 @@ pub unsafe extern "C" fn raftcore_node_step_from(
         let (node, from) = unsafe { (locked_node::of(node)?, locked_node::of(from)?) };
         // Clone the message first, so that only one node is locked at a time.
         let message = from.call(|from| Ok(from.ready.find(ready)?.message(message)?.clone()))?;
-        node.call(|node| node.step_shared(|| message))
+        node.call(|node| node.step_shared(message))
     })
 }
 
@@ -179,7 +179,7 @@ pub unsafe extern "C" fn raftcore_node_deliver(
         from.call(|from| {
             for message in from.ready.find(ready)?.travelling(&messages)? {
                 if let Some(to) = delivery.find(message.to) {
-                    delivery.hand(to, || message.clone());
+                    delivery.hand(to, message);
                 }
             }
             Ok(())
