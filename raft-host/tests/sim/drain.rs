@@ -10,7 +10,7 @@ use raftcore_host::engine::{Ask, CommandKind, Job, Operation, OperationKind, Req
 use raftcore_host::testing::parts::{
     Conditions, Harness, MILLIS, Random, SECONDS, World, address_text,
 };
-use raftcore_host::{Answer, ApplyError, At, Event as HostEvent, Options, StateMachine};
+use raftcore_host::{Answer, ApplyError, At, ErrorKind, Event as HostEvent, Options, StateMachine};
 use raftcore_log::Disk;
 
 use crate::exemptions::allowed;
@@ -135,8 +135,9 @@ impl Drain {
                 self.run_for(10 * MILLIS);
             }
             let Some(Err(error)) = self.answers.remove(&call) else { return };
-            let mut free = self.world.hosts.iter().map(|host| host.disk.free_bytes());
-            if free.any(|free| allowed::log_has_taken_the_room(free, self.size + FILE)) {
+            let disks = self.world.hosts.iter().map(|host| &host.disk);
+            let full = disks.filter(|disk| allowed::log_has_taken_the_room(disk, self.size, FILE));
+            if error.kind == ErrorKind::NotAccepted && full.count() > self.world.hosts.len() / 2 {
                 return;
             }
             let is_unlimited = self.world.hosts[host].disk.free_bytes().is_none();

@@ -6,7 +6,7 @@
 use raftcore_host::{Answer, ErrorKind};
 
 use crate::clients::Access;
-use crate::exemptions::{allowed, margins};
+use crate::exemptions::{allowed, known_faults, margins};
 use crate::failure::check;
 use crate::plan::Feature;
 use crate::roster::place;
@@ -211,16 +211,17 @@ impl Simulator {
         };
         self.note_disruptions(group);
         let progress = &self.progress[group];
-        let applied = |host: usize| self.hosts[host].status(group).map(|it| it.applied);
-        let lags = applied(host) < self.leader(group).and_then(applied);
+        let applied = |host: usize| self.hosts[host].status(group).map_or(0, |it| it.applied);
+        let lag = (0..HOSTS).map(applied).max().unwrap_or(0) - applied(host);
         let is_excused = allowed::spans_election(&call, progress)
             || allowed::needs_member_set_back(&call, host, progress)
-            || allowed::is_sent_while_behind(&call, progress.last_unready[host], lags)
             || allowed::waits_for_leaders_disk(self, group, &call)
-            || allowed::is_interrupted_in_queue(self, &call)
             || allowed::lacks_majority_with_space(self, error)
-            || allowed::is_overtaken_without_majority(self, error)
-            || allowed::is_refused_in_queue(&call);
+            || allowed::is_refused_in_queue(&call)
+            || known_faults::is_sent_while_behind(&call, lag)
+            || known_faults::is_sent_while_unready(&call, progress.last_unready[host])
+            || known_faults::is_interrupted_in_queue(self, &call)
+            || known_faults::is_overtaken_without_majority(self, error);
         check!(
             is_excused,
             "service",

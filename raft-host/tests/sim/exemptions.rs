@@ -5,12 +5,13 @@
 //! |---|---|---|
 //! | [`allowed`] | the guide allows the behaviour | the page and its sentence, which a test compares |
 //! | [`margins`] | the simulator cannot tell what is right | what it cannot see |
-//! | [`known_faults`] | the engine is at fault | a run that fails without it, if one is known |
+//! | [`known_faults`] | the engine is at fault | a seed that fails without it |
 
 /// Behaviour that the guide (`docs/src`) allows.
 pub(crate) mod allowed {
     use raftcore_host::testing::parts::MILLIS;
     use raftcore_host::{Error, ErrorKind, Metrics, Status};
+    use raftcore_log::{Disk, SimDisk};
 
     use crate::episodes::FailedCall;
     use crate::history::History;
@@ -166,50 +167,6 @@ pub(crate) mod allowed {
             })
     }
 
-    /// A write may be refused if its member still has the queue of an overload, and a connection
-    /// was corrupted during the call. Seed 6000442 shows that.
-    ///
-    /// > host-limits.md: After an overload, the queue shrinks only as fast as the state machine
-    /// > has time to spare. Until it is empty, a short interruption can be enough to fail a
-    /// > command.
-    pub(crate) fn is_interrupted_in_queue(sim: &Simulator, call: &FailedCall) -> bool {
-        // About the number of calls that all clients make in an election timeout.
-        const MANY_CALLS: usize = 13;
-        call.follows_overload
-            && call.kind == ErrorKind::NotAccepted
-            && call.other_calls > MANY_CALLS
-            && sim.corrupted_at > call.began
-    }
-
-    /// A write that waited behind an overload may time out on a member that was not ready, or that
-    /// `lags` behind its leader. Seed 126 shows the second case.
-    ///
-    /// > host-limits.md: A member that falls behind in an overload stays behind while the load
-    /// > lasts, even if it is as fast as the others. Its queued commands can then end with
-    /// > `OutcomeUnknown`, even while it is still ready.
-    pub(crate) fn is_sent_while_behind(call: &FailedCall, last_unready: u64, lags: bool) -> bool {
-        call.is_behind_overload
-            && call.kind == ErrorKind::OutcomeUnknown
-            && (lags || last_unready >= call.began)
-    }
-
-    /// During a burst, the majority may be unready and the leader may change. `slowness` is the
-    /// time that the fastest caller's machine takes, in percent of the majority's. `one_of_each` is
-    /// the longest time for one command of each caller.
-    ///
-    /// > host-limits.md: A burst can leave the majority unready until it is applied. No call
-    /// > fails, but leadership may move to a faster member. That happens if the burst's member is
-    /// > over a quarter faster than the majority, or if one round trip plus two commands of each
-    /// > bursting host and group take over a quarter of an election timeout.
-    pub(crate) const fn burst_overruns(
-        slowness: u64,
-        one_of_each: u64,
-        two_round_trips: u64,
-        timeout: u64,
-    ) -> bool {
-        slowness < 80 || two_round_trips / 2 + 2 * one_of_each > timeout / 4
-    }
-
     /// While one disk is full, a corrupted connection to another voter leaves no majority with
     /// space.
     ///
@@ -217,17 +174,6 @@ pub(crate) mod allowed {
     pub(crate) fn lacks_majority_with_space(sim: &Simulator, error: &Error) -> bool {
         error.kind == ErrorKind::NotAccepted
             && error.reason.contains("full")
-            && sim.corrupted_at + sim.plan.call_timeout() > sim.world.now
-    }
-
-    /// A corrupted connection can leave the leader without a majority for a moment.
-    ///
-    /// > host-limits.md: A leader that cannot commit turns forwarded commands back. If it
-    /// > recovers within the next round trip and takes a later command first, they fail with
-    /// > `NotAccepted` before their timeout.
-    pub(crate) fn is_overtaken_without_majority(sim: &Simulator, error: &Error) -> bool {
-        error.kind == ErrorKind::NotAccepted
-            && error.reason.contains("took a later one first")
             && sim.corrupted_at + sim.plan.call_timeout() > sim.world.now
     }
 
@@ -281,13 +227,17 @@ pub(crate) mod allowed {
         2 * entry_bytes * state.statuses.iter().map(waiting).sum::<u64>()
     }
 
-    /// A drained group may refuse commands once its log has taken the room for its snapshot.
-    /// `needed` is the size of that snapshot and of one log file.
+    /// A disk may stay full after a drain, if it could not hold its last snapshot a second time,
+    /// and the log has since taken the room for a snapshot of the `state`. The host counts neither
+    /// the log's reserve nor the rest of its newest `file` as room.
     ///
     /// > log-format.md: If the last one could never fit, the log leaves no room for it, even if the
     /// > state has shrunk since.
-    pub(crate) fn log_has_taken_the_room(free: Option<u64>, needed: u64) -> bool {
-        free.is_some_and(|free| free <= needed)
+    pub(crate) fn log_has_taken_the_room(disk: &SimDisk, state: u64, file: u64) -> bool {
+        let Some(free) = disk.free_bytes() else { return false };
+        let names = disk.list().unwrap().into_iter().filter(|name| name.ends_with(".snapshot"));
+        let last = names.map(|name| disk.open(&name).unwrap().bytes().unwrap()).max().unwrap_or(0);
+        free <= state + file && 2 * last + 2 * file > free + disk.used()
     }
 
     /// How long a group may refuse commands after its disks have got room again. The sixth election
@@ -526,9 +476,18 @@ pub(crate) mod margins {
     }
 }
 
-/// Faults of the engine, which no sentence of the guide should allow. `HOST_SIM_STRICT` turns these
-/// exemptions off by name. Delete each one with its fault.
+/// Faults of the engine, which no sentence of the guide should allow. `tests/KNOWN_FAULTS.md` lists
+/// them for users. `HOST_SIM_STRICT` turns these exemptions off by name. Delete each one with its
+/// fault.
+///
+/// A change of the engine or the simulator changes the seeds' runs. To find a seed again, put
+/// `HOST_SIM_SECONDS` in the place of `HOST_SIM_SEED`.
 pub(crate) mod known_faults {
+    use raftcore_host::{Error, ErrorKind};
+
+    use crate::episodes::FailedCall;
+    use crate::simulator::Simulator;
+
     fn is_forgiven(name: &str) -> bool {
         !std::env::var("HOST_SIM_STRICT").is_ok_and(|all| all.split(',').any(|it| it == name))
     }
@@ -536,9 +495,74 @@ pub(crate) mod known_faults {
     /// A host may fail to start because its disk is full. The guide says only that such a host
     /// warns and is not ready.
     ///
-    /// `HOST_SIM_STRICT=full-stop HOST_SIM_SEED=57`
+    /// `HOST_SIM_STRICT=full-stop HOST_SIM_OPERATOR=wipe HOST_SIM_SEED=3`
     pub(crate) fn cannot_start_on_full_disk(reason: &str) -> bool {
         reason.contains("the disk is full") && is_forgiven("full-stop")
+    }
+
+    /// A write that waited behind an overload may time out on a member that is ready, but has
+    /// applied `lag` entries fewer than the member that is furthest ahead.
+    ///
+    /// `HOST_SIM_STRICT=stays-behind HOST_SIM_OPERATOR=overload HOST_SIM_SEED=40`
+    pub(crate) fn is_sent_while_behind(call: &FailedCall, lag: u64) -> bool {
+        // A member that keeps up is this many entries behind at most.
+        const FEW_ENTRIES: u64 = 3;
+        call.is_behind_overload
+            && call.kind == ErrorKind::OutcomeUnknown
+            && lag > FEW_ENTRIES
+            && is_forgiven("stays-behind")
+    }
+
+    /// An overload may make a healthy member unready, even the leader. A write that waited behind
+    /// the overload may then time out there.
+    ///
+    /// `HOST_SIM_STRICT=overload-unready HOST_SIM_OPERATOR=overload,slow-links HOST_SIM_SEED=10050`
+    pub(crate) fn is_sent_while_unready(call: &FailedCall, last_unready: u64) -> bool {
+        call.is_behind_overload
+            && call.kind == ErrorKind::OutcomeUnknown
+            && last_unready >= call.began
+            && is_forgiven("overload-unready")
+    }
+
+    /// A write may be refused if its member still has the queue of an overload, and a connection
+    /// was corrupted during the call.
+    ///
+    /// `HOST_SIM_STRICT=long-queue HOST_SIM_OPERATOR=overload,slow-links HOST_SIM_SEED=10166`
+    pub(crate) fn is_interrupted_in_queue(sim: &Simulator, call: &FailedCall) -> bool {
+        // About the number of calls that all clients make in an election timeout.
+        const MANY_CALLS: usize = 13;
+        call.follows_overload
+            && call.kind == ErrorKind::NotAccepted
+            && call.other_calls > MANY_CALLS
+            && sim.corrupted_at > call.began
+            && is_forgiven("long-queue")
+    }
+
+    /// During a burst, the majority may be unready and the leader may change. `slowness` is the
+    /// time that the fastest caller's machine takes, in percent of the majority's. `one_of_each` is
+    /// the longest time for one command of each caller.
+    ///
+    /// `HOST_SIM_STRICT=burst HOST_SIM_OPERATOR=harm HOST_SIM_SEED=4`
+    pub(crate) fn burst_overruns(
+        slowness: u64,
+        one_of_each: u64,
+        two_round_trips: u64,
+        timeout: u64,
+    ) -> bool {
+        (slowness < 80 || two_round_trips / 2 + 2 * one_of_each > timeout / 4)
+            && is_forgiven("burst")
+    }
+
+    /// A corrupted connection can leave the leader without a majority for a moment. A forwarded
+    /// command that it turns back then may be refused, because a later one is taken first.
+    ///
+    /// `HOST_SIM_STRICT=overtaken HOST_SIM_OPERATOR=slow-apply,slow-disk,slow-links
+    /// HOST_SIM_SEED=13`
+    pub(crate) fn is_overtaken_without_majority(sim: &Simulator, error: &Error) -> bool {
+        error.kind == ErrorKind::NotAccepted
+            && error.reason.contains("took a later one first")
+            && sim.corrupted_at + sim.plan.call_timeout() > sim.world.now
+            && is_forgiven("overtaken")
     }
 }
 
@@ -602,5 +626,20 @@ mod tests {
                 assert!(guide.contains(&text), "`{name}`: {page} does not say {text:?}");
             }
         }
+    }
+
+    #[test]
+    fn each_known_fault_has_a_seed_and_a_row_in_the_list() {
+        let rows = include_str!("../KNOWN_FAULTS.md").lines();
+        let listed: Vec<_> =
+            rows.filter_map(|row| row.strip_prefix("| `")?.split('`').next()).collect();
+        let mut names = Vec::new();
+        for (function, comment) in exemptions_in("known_faults") {
+            let comment = comment.join(" ");
+            let (_, run) = comment.split_once("`HOST_SIM_STRICT=").unwrap_or_default();
+            assert!(run.contains(" HOST_SIM_SEED="), "`{function}` names no seed");
+            names.extend(run.split(' ').next().map(str::to_owned));
+        }
+        assert_eq!(names, listed);
     }
 }
