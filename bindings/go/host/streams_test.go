@@ -40,7 +40,7 @@ func wantEnded(t *testing.T, err error) {
 	}
 }
 
-func TestALateWriteToTheSnapshotWriterReachesNoSnapshot(t *testing.T) {
+func TestALateWriteToTheSnapshotWriterReachesNoLaterSnapshot(t *testing.T) {
 	t.Parallel()
 	var first io.Writer
 	folder := t.TempDir()

@@ -60,7 +60,7 @@ func (o *output) end() {
 }
 
 // withWriter calls save with a buffered writer on the C output. After save returns, the writer
-// accepts bytes until its buffer is full, and then fails. Those bytes are never stored.
+// accepts bytes until its buffer is full, and then fails.
 func withWriter(to *C.raftcore_output, save func(io.Writer) error) error {
 	out := &output{to: to}
 	defer out.end() // In case save panics.
