@@ -82,7 +82,7 @@ test: ## the main tests, in ten minutes on two cores; PART=name: what .ci/run ru
 test-long: ## what .ci/run leaves out: optimised build, packages, older releases; or one PART=name
 	tools/test.py --setup --long $(PART)
 
-test-all: ### all tests with fixed seeds: those of .ci/run, then test-long
+test-all: demo ### all tests with fixed seeds: those of .ci/run, then test-long
 	tools/test.py --setup
 	tools/test.py --setup --rest
 	tools/test.py --setup --long
