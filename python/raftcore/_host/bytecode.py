@@ -7,7 +7,6 @@ import ast
 import dis
 import inspect
 from contextlib import suppress
-from functools import cache
 from itertools import pairwise
 from types import CodeType, MethodType
 
@@ -15,6 +14,9 @@ from types import CodeType, MethodType
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
+
+# The answers of `has_return` are kept, because a file may be replaced while the program runs.
+_returns: dict[object, bool | None] = {}
 
 
 def _code(function: Any) -> CodeType | None:
@@ -44,11 +46,11 @@ def does_nothing(function: object) -> bool:
 
 def has_return(function: object) -> bool | None:
     """Whether the function has a `return` statement, even `return None`."""
-    return _has_return(code) if (code := _code(function)) else None
+    if (code := _code(function)) and code not in _returns:
+        _returns[code] = _has_return(code)
+    return _returns.get(code)
 
 
-# The answers are kept, because a file may be replaced while the program runs.
-@cache
 def _has_return(code: CodeType) -> bool | None:
     """Look for `return` in the source, if that compiles to `code`. Otherwise estimate the answer.
 
@@ -71,14 +73,13 @@ def _has_return(code: CodeType) -> bool | None:
     instructions = list(dis.get_instructions(code))
     returning: list[dis.Instruction] = []
     for before, it in pairwise(instructions):
-        if it.opname == "RETURN_CONST" and it.argval is None:
+        if it.opname in ("RETURN_CONST", "NOP") and it.argval is None:
             returning.append(it)
         elif it.opname.startswith("RETURN_"):
             if it.is_jump_target or (before.opname, before.argval) != ("LOAD_CONST", None):
                 return True
             returning += (before, it)
-    returning += (it for it in instructions if it.opname == "NOP")
-    if any(it.positions is None or it.positions.col_offset is None for it in returning):
+    if any(not it.positions or it.positions.col_offset is None for it in returning):
         return None
     others = {it.positions for it in instructions if it not in returning}
     alone = {it.opname for it in returning if it.positions not in others}
