@@ -145,6 +145,8 @@ struct Inner {
     answered_writes: usize,
     expected_writes: usize,
     waits_for_writes: bool,
+    /// The number of writes that have started and not completed.
+    pending_writes: usize,
     closed: Option<Error>,
 }
 
@@ -198,8 +200,11 @@ impl Inner {
         let place = call as u32;
         let slot = self.slots.get_mut(place as usize)?;
         let callback = slot.callback.take_if(|_| u64::from(slot.uses) == call >> 32)?;
-        self.answered_writes += usize::from(slot.kind == Kind::Write);
-        self.expected_writes += usize::from(slot.kind == Kind::Write);
+        if slot.kind == Kind::Write {
+            self.answered_writes += 1;
+            self.expected_writes += 1;
+            self.pending_writes -= 1;
+        }
         self.free.push(place);
         Some(Receiver { group: slot.group, is_for_pending: slot.is_for_pending, callback })
     }
@@ -283,6 +288,7 @@ impl Calls {
         let call = u64::from(slot.uses) << 32 | u64::from(place);
         let request = request(call);
         slot.kind = request.kind();
+        inner.pending_writes += usize::from(slot.kind == Kind::Write);
         if slot.kind != Kind::Write {
             LAST_CALL.set(call);
         } else if inner.expected_writes > 0 {
@@ -339,12 +345,15 @@ impl Calls {
 
     /// Waits for callers whose writes have completed to submit their next writes. Each write that
     /// has completed since this method last ran is expected to be followed by a new one. Returns
-    /// whether all expected writes arrived within `limit`. Returns `None` without waiting if fewer
-    /// than `min` writes have completed, or if all expected writes have already arrived.
-    pub(crate) fn wait_for_writes(&self, min: usize, limit: Duration) -> Option<bool> {
+    /// whether all expected writes arrived within the time that `limit` allows for that number of
+    /// completed writes. Returns `None` without waiting if they have already arrived, or if a
+    /// single writer has nobody to share a sync with.
+    pub(crate) fn wait_for_writes(&self, limit: impl FnOnce(usize) -> Duration) -> Option<bool> {
         let mut inner = lock(&self.inner);
-        let must_wait = inner.answered_writes >= min && inner.expected_writes > 0;
-        if must_wait && !limit.is_zero() {
+        let writers = inner.expected_writes + inner.pending_writes;
+        let must_wait = inner.expected_writes > 0 && writers > 1;
+        let limit = if must_wait { limit(inner.answered_writes) } else { Duration::ZERO };
+        if !limit.is_zero() {
             inner.waits_for_writes = true;
             let waited =
                 self.has_writes.wait_timeout_while(inner, limit, |it| it.expected_writes > 0);

@@ -11,47 +11,66 @@ use std::time::Duration;
 
 use crate::runtime::calls::Calls;
 
-/// Callers whose writes have just completed are likely to submit new ones. Group commit delays the
-/// next sync for those new writes only if at least this many writes have completed.
-const MIN_WRITES: usize = 16;
+/// A batch of at least this many writes is large.
+const MANY_WRITES: usize = 16;
 /// The engine waits for further writes for at most this many times the duration of the last sync. A
 /// longer wait would save nothing over replicating the late writes as a batch of their own.
 const SYNCS: u32 = 3;
-const MAX_WAIT: Duration = Duration::from_millis(1);
-/// After waiting in vain for further writes, group commit skips its next few waits. This is the
-/// maximum number of waits to skip. See `GroupCommit`.
+/// The longest wait after a large batch.
+const LONG_WAIT: Duration = Duration::from_millis(1);
+/// The longest wait after a small batch. It needs Linux's precise timers: Windows, for example,
+/// would round it up to a millisecond or more.
+const SHORT_WAIT: Duration = Duration::from_micros(if cfg!(target_os = "linux") { 100 } else { 0 });
+/// The maximum number of waits that a `Backoff` skips.
 const MAX_PAUSE: u32 = 255;
 
-/// The backoff state of group commit, in which the engine waits for further writes before it syncs.
-/// After a wait has timed out, the engine skips the next few waits. The number of skipped waits
-/// doubles with each consecutive timeout. This limits the time wasted when callers send no further
-/// writes.
+/// Small and large batches back off separately, so that occasional callers who do not write again
+/// cannot take the wait away from many who do.
 #[derive(Default)]
 pub(super) struct GroupCommit {
-    /// A wait that times out is wasted, so the engine then skips some waits. `pause` counts the
-    /// skips that remain. The next timeout sets `pause` to `next_pause`.
-    pause: u32,
-    next_pause: u32,
+    small: Backoff,
+    large: Backoff,
 }
 
 impl GroupCommit {
     pub(super) fn wait(&mut self, calls: &Calls, last_sync: Duration) {
-        let limit = if self.pause > 0 { Duration::ZERO } else { MAX_WAIT.min(last_sync * SYNCS) };
-        if let Some(have_come) = calls.wait_for_writes(MIN_WRITES, limit) {
-            self.on_waited(have_come);
+        let mut is_large = false;
+        let have_come = calls.wait_for_writes(|completed| {
+            is_large = completed >= MANY_WRITES;
+            self.limit(is_large).min(last_sync * SYNCS)
+        });
+        have_come.into_iter().for_each(|have_come| self.on_waited(is_large, have_come));
+    }
+
+    const fn limit(&self, is_large: bool) -> Duration {
+        match is_large {
+            true if self.large.pause == 0 => LONG_WAIT,
+            false if self.small.pause == 0 => SHORT_WAIT,
+            _ => Duration::ZERO,
         }
     }
 
-    fn on_waited(&mut self, have_come: bool) {
-        if self.pause > 0 {
-            self.pause -= 1;
+    fn on_waited(&mut self, is_large: bool, have_come: bool) {
+        let backoff = if is_large { &mut self.large } else { &mut self.small };
+        if backoff.pause > 0 {
+            backoff.pause -= 1;
         } else if have_come {
-            self.next_pause = 0;
+            // A few writes may have come by chance, so they undo only one timeout.
+            backoff.next_pause = if is_large { 0 } else { backoff.next_pause / 2 };
         } else {
-            self.pause = self.next_pause;
-            self.next_pause = MAX_PAUSE.min(2 * self.next_pause + 1);
+            backoff.pause = backoff.next_pause;
+            backoff.next_pause = MAX_PAUSE.min(2 * backoff.next_pause + 1);
         }
     }
+}
+
+/// After a wait has timed out, the engine skips the next few waits. The number of skipped waits
+/// doubles with each timeout. This limits the time wasted when callers send no further writes.
+#[derive(Default)]
+struct Backoff {
+    /// `pause` counts the skips that remain. The next timeout sets `pause` to `next_pause`.
+    pause: u32,
+    next_pause: u32,
 }
 
 #[cfg(test)]
@@ -78,22 +97,32 @@ mod tests {
 
     #[test]
     fn group_commit_waits_for_as_many_writes_as_just_completed() {
-        let calls = Calls::default();
-        answer_writes(&calls, MIN_WRITES);
-        std::thread::scope(|scope| {
-            scope.spawn(|| write(&calls, MIN_WRITES));
-            assert_ne!(calls.wait_for_writes(MIN_WRITES, Duration::from_secs(600)), Some(false));
-            let mut requests = Vec::new();
-            calls.take_requests(&mut requests);
-            assert_eq!(requests.len(), MIN_WRITES);
-        });
+        for count in [2, 4, MANY_WRITES] {
+            let calls = Calls::default();
+            answer_writes(&calls, count);
+            std::thread::scope(|scope| {
+                let have_come = calls.wait_for_writes(|completed| {
+                    assert_eq!(completed, count);
+                    scope.spawn(|| write(&calls, count));
+                    Duration::from_secs(600)
+                });
+                assert_eq!(have_come, Some(true));
+                let mut requests = Vec::new();
+                calls.take_requests(&mut requests);
+                assert_eq!(requests.len(), count);
+            });
+        }
     }
 
     #[test]
-    fn group_commit_does_not_wait_after_a_small_batch() {
+    fn group_commit_waits_for_one_writer_only_beside_another() {
         let calls = Calls::default();
-        answer_writes(&calls, MIN_WRITES - 1);
-        assert_eq!(calls.wait_for_writes(MIN_WRITES, MAX_WAIT), None);
+        answer_writes(&calls, 1);
+        assert_eq!(calls.wait_for_writes(|_| SHORT_WAIT), None);
+        write(&calls, 1);
+        calls.take_requests(&mut Vec::new());
+        answer_writes(&calls, 1);
+        assert_eq!(calls.wait_for_writes(|_| SHORT_WAIT), Some(false));
     }
 
     #[test]
@@ -102,10 +131,24 @@ mod tests {
         let mut group_commit = GroupCommit::default();
         let mut waits = 0;
         for _ in 0..1000 {
-            answer_writes(&calls, MIN_WRITES);
-            waits += u32::from(group_commit.pause == 0);
+            answer_writes(&calls, MANY_WRITES);
+            waits += u32::from(group_commit.large.pause == 0);
             group_commit.wait(&calls, Duration::from_micros(1));
         }
         assert_eq!(waits, 11);
+        assert_eq!(group_commit.limit(false), SHORT_WAIT);
+    }
+
+    #[test]
+    fn callers_that_arrive_at_random_rarely_wait_and_leave_large_batches_their_wait() {
+        let mut random = fastrand::Rng::with_seed(1);
+        let mut group_commit = GroupCommit::default();
+        let mut waits = 0;
+        for _ in 0..100_000 {
+            waits += u32::from(group_commit.small.pause == 0);
+            group_commit.on_waited(false, random.u8(..3) == 0);
+        }
+        assert!(waits < 2000, "{waits} waits");
+        assert_eq!(group_commit.limit(true), LONG_WAIT);
     }
 }
