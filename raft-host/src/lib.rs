@@ -74,6 +74,7 @@
 //!   ends the tasks started by [`Group::lead`], and reports the host as not ready. A hung host
 //!   sends no heartbeats, so another member takes over leadership;
 //! * `raftcore-files` reads old entries, and reads and writes the chunks of snapshot transfers;
+//! * `raftcore-sync` starts once syncs take 0.7 ms, and then runs most of them;
 //! * `raftcore-events` calls [`Options::on_event`];
 //! * `raftcore-control` sleeps until the `raftcore` command-line tool connects, unless
 //!   [`Options::control`] is off. Each command of the tool then runs on a thread named

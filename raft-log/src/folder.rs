@@ -157,8 +157,8 @@ pub(crate) struct State {
     pub(crate) groups: Groups,
     /// The payload of the next batch.
     pub(crate) pending: Vec<u8>,
-    /// Batches that reached the size limit before a sync wrote them. They precede the pending
-    /// batch.
+    /// Batches that reached the size limit, or that [`Folder::seal`] closed, before a sync wrote
+    /// them. They precede the pending batch.
     pub(crate) sealed: VecDeque<Batch>,
     pub(crate) max_batch_bytes: u64,
     /// An upper bound on the encoded size of all groups' metadata records, in bytes. Invariant: it
@@ -441,6 +441,37 @@ impl Folder {
     /// again later. After [`ErrorKind::Stopped`], reopen the data folder.
     pub fn sync(&self) -> Result<(), Error> {
         self.shared.sync().map_err(|error| self.shared.locate(error))
+    }
+
+    /// Closes the pending batch, so that another thread can write exactly these records with
+    /// [`sync_sealed`](Self::sync_sealed). Returns the address at which the batch ends. Returns
+    /// `None` unless that one write is all that is due: call [`sync`](Self::sync) then, which also
+    /// begins and frees files, and retries on a full disk. Waits for a sync that is running.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn seal(&self) -> Option<u64> {
+        let mut writer = lock(&self.shared.writer);
+        let mut state = lock(&self.shared.state);
+        let has_other_work = state.reclaim.is_due
+            || writer.reserve.failure.is_some()
+            || state.synced_address < state.next_address;
+        if has_other_work || !state.has_pending() {
+            return None;
+        }
+        let batch = state.take_batch(std::mem::take(&mut writer.payload), writer.room());
+        let may_free_files = batch.oldest_needed.is_some();
+        state.sealed.push_back(batch);
+        (!may_free_files).then_some(state.next_address)
+    }
+
+    /// Makes the batch durable for which [`seal`](Self::seal) has returned `end`, and no later one.
+    ///
+    /// # Errors
+    /// Returns the same errors as [`sync`](Self::sync).
+    #[doc(hidden)]
+    pub fn sync_sealed(&self, end: u64) -> Result<(), Error> {
+        let written = self.shared.write_up_to(&mut lock(&self.shared.writer), end);
+        written.map(drop).map_err(|error| self.shared.locate(error))
     }
 
     /// Whether the disk is full: either only the log's preallocated reserve is left, or a sync has

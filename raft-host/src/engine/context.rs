@@ -142,6 +142,7 @@ impl Context {
             self.peers.send(to, &frame);
         } else if !self.after_sync.iter().rev().take(16).any(|old| (old.0, &old.1) == (to, &frame))
         {
+            self.disk.request_sync();
             self.after_sync.push((to, frame));
         }
     }

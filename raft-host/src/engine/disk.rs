@@ -12,6 +12,7 @@ use super::formats::records::{GroupRecords, HOST_GROUP, HostRecords, Incarnation
 use super::formats::recovery::Unfinished;
 use super::ids::{FolderId, GroupId, GroupIdentity, HostId};
 use super::space::Space;
+use super::sync_job::SyncJob;
 use crate::types::options::Options;
 
 #[derive(Debug)]
@@ -24,8 +25,12 @@ pub(crate) struct Disk {
     /// vote. It is durable after a successful [`sync`](Self::sync).
     incarnation: Incarnation,
     is_owner_recorded: bool,
-    /// Whether peers or callers are waiting for a write to become durable.
-    needs_sync: bool,
+    /// Whether a sync was requested that has not begun, or has failed.
+    is_sync_requested: bool,
+    /// Whether the engine must run that sync itself, because it has failed, or because more than
+    /// Raft's replies waits for it.
+    must_block: bool,
+    pub(crate) background: Option<BackgroundSync>,
     /// Whether the unsynced writes include one that another host will rely on, such as a vote or a
     /// log entry.
     has_promise: bool,
@@ -34,6 +39,16 @@ pub(crate) struct Disk {
     pub(crate) is_space_short: bool,
     pub(crate) space: Space,
     pub(crate) sync_times: SyncTimes,
+}
+
+/// A sync that was given to another thread.
+#[derive(Debug)]
+pub(crate) struct BackgroundSync {
+    pub(crate) job: SyncJob,
+    /// From this time on, the engine waits for the sync.
+    pub(crate) deadline: Duration,
+    /// The part of `Space::admitted` that the sync writes.
+    pub(crate) admitted: u64,
 }
 
 /// How long the last two syncs took, and when the last one ended.
@@ -45,14 +60,18 @@ pub(crate) struct SyncTimes {
 }
 
 impl SyncTimes {
-    pub(crate) const fn note(&mut self, began: Duration, ended: Duration) {
-        *self = Self { before_last: self.last, last: ended.saturating_sub(began), ended };
+    pub(crate) const fn note(&mut self, took: Duration, ended: Duration) {
+        *self = Self { before_last: self.last, last: took, ended };
     }
 
-    /// The current sync latency: the shorter of the last two sync times, so that a single slow sync
-    /// is ignored. Zero if the last sync ended more than `max_age` ago.
+    /// The shorter of the last two sync times, so that a single slow sync is ignored.
+    pub(crate) fn usual(&self) -> Duration {
+        self.last.min(self.before_last)
+    }
+
+    /// The usual sync time, or zero if the last sync ended more than `max_age` ago.
     pub(crate) fn current(&self, now: Duration, max_age: Duration) -> Duration {
-        if now > self.ended + max_age { Duration::ZERO } else { self.last.min(self.before_last) }
+        if now > self.ended + max_age { Duration::ZERO } else { self.usual() }
     }
 }
 
@@ -127,7 +146,9 @@ impl Disk {
             records,
             incarnation: Incarnation { folder: id, start: start + 1, nonce, epoch },
             is_owner_recorded: owner.is_some(),
-            needs_sync: false,
+            is_sync_requested: false,
+            must_block: false,
+            background: None,
             has_promise: false,
             is_space_short: false,
             space: Space::new(options),
@@ -165,7 +186,7 @@ impl Disk {
         host: HostId,
         known: &[Incarnation],
     ) -> Result<(), Error> {
-        self.request_sync();
+        self.request_background_sync(false);
         HostRecords::write_other(&self.records, host, known)
     }
 
@@ -178,34 +199,70 @@ impl Disk {
 
     /// Requests a disk sync in the current iteration of the engine's loop.
     pub(crate) const fn request_sync(&mut self) {
-        self.needs_sync = true;
+        self.is_sync_requested = true;
+        self.must_block = true;
     }
 
     /// Requests a sync for a write that another host will rely on, such as a vote. That sync also
     /// raises the data folder's epoch counter, so other hosts can detect that an earlier copy of
     /// the folder is outdated.
     pub(crate) const fn request_sync_for_promise(&mut self) {
-        self.needs_sync = true;
+        self.request_sync();
         self.has_promise = true;
     }
 
-    pub(crate) const fn needs_sync(&self) -> bool {
-        self.needs_sync
+    /// Requests a sync that another thread may run, because at most Raft's replies wait for it.
+    pub(crate) const fn request_background_sync(&mut self, is_promise: bool) {
+        self.is_sync_requested = true;
+        self.has_promise |= is_promise;
     }
 
-    /// Makes all writes durable. Other hosts rely on some writes, such as a vote. If such a write
-    /// is pending, this sync also increments and stores the data folder's epoch counter. Other
-    /// hosts use that counter to detect outdated copies of the folder.
-    pub(crate) fn sync(&mut self) -> Result<(), Error> {
-        if std::mem::take(&mut self.has_promise) {
+    /// Whether any requested sync has not succeeded yet. Under steady writes, this may stay true.
+    pub(crate) const fn needs_sync(&self) -> bool {
+        self.is_sync_requested || self.background.is_some()
+    }
+
+    /// Whether the writes before the last [`request_sync`](Self::request_sync) are not durable yet.
+    pub(crate) const fn must_block(&self) -> bool {
+        self.must_block
+    }
+
+    /// Whether a requested sync should begin now.
+    pub(crate) const fn is_sync_due(&self) -> bool {
+        self.must_block || self.is_sync_requested && self.background.is_none()
+    }
+
+    /// Increments and writes the data folder's epoch, if another host will rely on an unsynced
+    /// write. Other hosts use that counter to detect outdated copies of the folder.
+    fn raise_epoch(&mut self) -> Result<(), Error> {
+        debug_assert!(self.background.is_none(), "the epoch belongs to the sync that is running");
+        if self.has_promise {
             self.incarnation.epoch += 1;
             HostRecords::write_own(&self.records, self.incarnation)?;
+            self.has_promise = false;
         }
+        Ok(())
+    }
+
+    /// Seals all writes with their epoch, for another thread. After `None`, call
+    /// [`sync`](Self::sync), which also reports any error.
+    pub(crate) fn seal(&mut self, deadline: Duration) -> Option<SyncJob> {
+        self.raise_epoch().ok()?;
+        let job = SyncJob::seal(&self.folder)?;
+        let admitted = self.space.admitted;
+        self.background = Some(BackgroundSync { job: job.clone(), deadline, admitted });
+        self.is_sync_requested = false;
+        Some(job)
+    }
+
+    /// Makes all writes durable, with their epoch.
+    pub(crate) fn sync(&mut self) -> Result<(), Error> {
+        self.raise_epoch()?;
         let synced = self.folder.sync();
         self.space.on_sync(&self.folder);
-        synced?;
-        self.needs_sync = false;
-        Ok(())
+        self.is_sync_requested = synced.is_err();
+        self.must_block = synced.is_err();
+        synced
     }
 
     /// Sets how many old files the log keeps for reuse. Returns whether it has deleted files.
@@ -213,7 +270,9 @@ impl Disk {
         let has_deleted = self.folder.set_max_spare_files(count);
         // Request a sync after each deletion. The log stops if it cannot make a deletion durable,
         // and the engine finds out that the log has stopped only when a sync fails.
-        self.needs_sync |= has_deleted;
+        if has_deleted {
+            self.request_sync();
+        }
         has_deleted
     }
 

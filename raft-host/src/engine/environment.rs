@@ -10,6 +10,7 @@ use super::backups::source::BackupSlot;
 use super::formats::command::CommandKind;
 use super::jobs::{Done, Job};
 use super::machine::read::Reader;
+use super::sync_job::SyncJob;
 use crate::types::error::Answer;
 use crate::types::event::Event;
 use crate::types::metrics::Metrics;
@@ -87,6 +88,18 @@ pub trait Environment {
     fn run_now(&mut self, job: Job) -> Option<Done> {
         Some(job.run())
     }
+
+    /// Whether another thread should run a sync that will take about this long. By default, the
+    /// engine runs all syncs itself.
+    #[doc(hidden)]
+    fn takes_sync(&mut self, _expected: Duration) -> bool {
+        false
+    }
+
+    /// Starts a sync that `takes_sync` has accepted. It must not wait behind other jobs. Its result
+    /// must be passed to [`on_done`](super::Engine::on_done).
+    #[doc(hidden)]
+    fn run_sync(&mut self, _job: SyncJob) {}
 
     /// Delivers an event to the application.
     fn event(&mut self, event: Event);

@@ -2,6 +2,7 @@
 //! outside the engine, and their results are passed back to the engine as inputs.
 
 use std::io::{self, Read, Write};
+use std::time::Duration;
 
 use bytes::Bytes;
 use raftcore::{Index, Snapshot};
@@ -10,6 +11,7 @@ use raftcore_log::{GroupStorage, SnapshotReader, SnapshotWriter};
 use super::failure::{Failure, guarded};
 use super::ids::{ConnectionId, GroupId};
 use super::machine::{Machine, Method, Output, Save, Saved, Task, Versions};
+use super::sync_job::SyncJob;
 use crate::types::state_machine::Frozen;
 
 /// The chunk size of a snapshot transfer.
@@ -87,6 +89,9 @@ pub(super) enum Finished {
     Fetched {
         group: GroupId,
         result: Result<(), Failure>,
+    },
+    Synced {
+        end: u64,
     },
     ChunkRead {
         connection: ConnectionId,
@@ -184,6 +189,16 @@ impl Job {
             },
         };
         Done { waiter, finished }
+    }
+}
+
+impl SyncJob {
+    /// Runs the sync, unless the engine has done so, and times it with `clock`.
+    #[must_use]
+    pub fn run(self, clock: impl FnMut() -> Duration) -> Done {
+        // The engine gets the outcome from its own clone.
+        let _ = self.complete(clock);
+        Done { waiter: None, finished: Finished::Synced { end: self.end } }
     }
 }
 

@@ -27,6 +27,7 @@ pub(crate) mod replay_file;
 mod shared_status;
 mod space;
 pub(crate) mod state;
+mod sync_job;
 
 pub(crate) mod disk;
 
@@ -80,3 +81,4 @@ pub(crate) use self::machine::Method;
 pub use self::machine::read::Reader;
 pub(crate) use self::shared_status::SharedStatus;
 pub(crate) use self::snapshots::header::read as read_snapshot_header;
+pub use self::sync_job::SyncJob;

@@ -30,6 +30,7 @@ pub(super) enum ThreadKind {
     Pool,
     Single,
     Files,
+    Sync,
     Watch,
     Events,
     Lookup,
@@ -43,6 +44,7 @@ impl ThreadKind {
             Self::Pool => "raftcore-host",
             Self::Single => "raftcore-single",
             Self::Files => "raftcore-files",
+            Self::Sync => "raftcore-sync",
             Self::Watch => "raftcore-watch",
             Self::Events => "raftcore-events",
             Self::Lookup => "raftcore-names",
@@ -65,7 +67,7 @@ impl ThreadKind {
         match self {
             Self::Pool | Self::Watch => "a state machine, the callback of a call, or the disk",
             Self::Single => "a state machine, or the callback of a call",
-            Self::Files | Self::Control => "the disk",
+            Self::Files | Self::Sync | Self::Control => "the disk",
             Self::Events => "the event callback",
             Self::Lookup => "the name resolver",
             Self::Backup => "the writer or the callback of a backup",
@@ -174,6 +176,7 @@ impl Link {
             let order = [
                 ThreadKind::Pool,
                 ThreadKind::Files,
+                ThreadKind::Sync,
                 ThreadKind::Backup,
                 ThreadKind::Watch,
                 ThreadKind::Single,

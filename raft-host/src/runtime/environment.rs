@@ -10,8 +10,8 @@ use bytes::BytesMut;
 use super::names::Dial;
 use super::sockets::Sockets;
 use super::task::Task;
-use super::{Input, Link, workers};
-use crate::engine::{Certificate, Done, Engine, Environment, Job, Operation, Request};
+use super::{Input, Link, syncs, workers};
+use crate::engine::{Certificate, Done, Engine, Environment, Job, Operation, Request, SyncJob};
 use crate::types::error::Answer;
 use crate::types::event::Event;
 use crate::types::metrics::Metrics;
@@ -21,6 +21,7 @@ pub(super) struct System {
     link: Arc<Link>,
     /// The queue for jobs that only do file I/O.
     files: Sender<Job>,
+    syncs: Option<Sender<SyncJob>>,
     /// State machine calls and callbacks for this thread to run later. The thread releases the
     /// engine first, so that another thread can continue the event loop if a call is slow.
     pub(super) tasks: Vec<Task>,
@@ -30,7 +31,7 @@ impl System {
     /// Starts the file I/O thread. The thread exits when this value is dropped.
     pub(super) fn start(sockets: Sockets, link: &Arc<Link>) -> io::Result<Self> {
         let files = workers::start_files(link)?;
-        Ok(Self { sockets, link: Arc::clone(link), files, tasks: Vec::new() })
+        Ok(Self { sockets, link: Arc::clone(link), files, syncs: None, tasks: Vec::new() })
     }
 
     /// Waits until input arrives or the deadline `until` passes, and passes the inputs to the
@@ -105,6 +106,19 @@ impl Environment for System {
     fn run_now(&mut self, job: Job) -> Option<Done> {
         self.tasks.push(job.into());
         None
+    }
+
+    fn takes_sync(&mut self, expected: Duration) -> bool {
+        let is_slow = syncs::is_slow_sync(expected);
+        if is_slow && self.syncs.is_none() {
+            self.syncs = syncs::start(&self.link);
+        }
+        is_slow && self.syncs.is_some()
+    }
+
+    fn run_sync(&mut self, job: SyncJob) {
+        // Sending cannot fail, because the thread runs until this sender is dropped.
+        let _ = self.syncs.as_ref().map(|syncs| syncs.send(job));
     }
 
     fn event(&mut self, event: Event) {

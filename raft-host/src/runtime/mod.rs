@@ -24,6 +24,7 @@ mod sockets;
 pub(crate) mod stack;
 mod stall;
 mod stream;
+pub(crate) mod syncs;
 mod task;
 mod tls;
 mod warnings;

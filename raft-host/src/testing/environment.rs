@@ -8,7 +8,8 @@ use bytes::BytesMut;
 use super::harness::{Harness, run_job};
 use super::network::{End, parse_address};
 use super::world::{Event, FIRST_DATE, SimHost};
-use crate::engine::{Done, Environment, Job, Operation, Request};
+use crate::engine::{Done, Environment, Job, Operation, Request, SyncJob};
+use crate::runtime::syncs::is_slow_sync;
 use crate::types::error::Answer;
 use crate::types::metrics::Metrics;
 
@@ -99,6 +100,7 @@ impl<H: Harness> Environment for Turn<'_, H> {
 
     fn send(&mut self, connection: u64, bytes: &mut BytesMut) {
         let sent = bytes.split_to(self.harness.sendable(bytes.len()));
+        self.harness.on_sent(self.host, &sent);
         if let Some(other) = self.reach(connection, Event::Arrive) {
             self.harness.world().network.send(other, sent.to_vec());
         }
@@ -135,6 +137,19 @@ impl<H: Harness> Environment for Turn<'_, H> {
         }
         let now = self.moment();
         run_job(self.harness, self.host, job, now)
+    }
+
+    fn takes_sync(&mut self, expected: Duration) -> bool {
+        is_slow_sync(expected)
+    }
+
+    /// Nothing is durable before the end of the disk's time. An engine that cannot wait that long
+    /// runs the sync itself, which takes the whole time again.
+    fn run_sync(&mut self, job: SyncJob) {
+        let time = self.state().disk_latency;
+        let due = self.moment() + time;
+        self.harness.world().add_at(due, Event::Sync(self.host, job, time));
+        self.harness.on_sync_begun(self.host, due);
     }
 
     fn event(&mut self, event: crate::Event) {

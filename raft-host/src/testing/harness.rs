@@ -2,6 +2,8 @@
 //! simulated [`World`]. There are two harnesses: the public `Simulation`, and this crate's own
 //! simulator.
 
+use std::time::Duration;
+
 use super::environment::run_turn;
 use super::network::End;
 use super::world::{Event, MILLIS, World};
@@ -65,8 +67,8 @@ pub trait Conditions {
 /// A test driver, which owns a simulated [`World`]. It makes calls on the simulated hosts, injects
 /// faults, and receives the hosts' results and events.
 ///
-/// `on_answer`, `on_event` and `on_publish` are called while a host's engine is running. They may
-/// queue calls, but must not stop a host.
+/// The methods between `before_turn` and `after_turn` are called while a host's engine is running.
+/// They may queue calls, but must not stop a host.
 pub trait Harness: Conditions + Sized {
     /// The harness's own events, which it schedules with [`World::add`].
     type Event;
@@ -82,6 +84,11 @@ pub trait Harness: Conditions + Sized {
     fn on_event(&mut self, host: usize, event: crate::Event);
 
     fn on_publish(&mut self, _host: usize, _metrics: &Metrics) {}
+
+    fn on_sent(&mut self, _host: usize, _bytes: &[u8]) {}
+
+    /// Called when a background sync begins, whose write reaches the disk at the time `due`.
+    fn on_sync_begun(&mut self, _host: usize, _due: u64) {}
 
     fn after_turn(&mut self, host: usize);
 
@@ -124,7 +131,7 @@ fn handle<H: Harness>(harness: &mut H, event: Event<H::Event>) {
         Event::Connected(at) | Event::Arrive(at) | Event::Closed(at) | Event::Refused(at) => {
             world.is_alive(at).then_some(at.0)
         }
-        Event::Job(host, _) | Event::Done(host, _) => Some(host),
+        Event::Job(host, _) | Event::Sync(host, ..) | Event::Done(host, _) => Some(host),
         Event::Accept(..) | Event::Harness(_) => None,
     };
     let busy_until = receiver.map_or(0, |host| world.hosts[host].busy_until);
@@ -146,6 +153,12 @@ fn handle<H: Harness>(harness: &mut H, event: Event<H::Event>) {
             if let Some(done) = run_job(harness, host, *job, now) {
                 engine_for_input(harness, host).on_done(done);
             }
+            harness.after_job(host);
+        }
+        Event::Sync(host, job, time) => {
+            let mut readings = [0, time].into_iter();
+            let done = job.run(|| Duration::from_micros(readings.next().unwrap_or(time)));
+            engine_for_input(harness, host).on_done(done);
             harness.after_job(host);
         }
         Event::Done(host, done) => engine_for_input(harness, host).on_done(*done),

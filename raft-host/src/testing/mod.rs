@@ -74,4 +74,5 @@ pub mod parts {
     pub use super::random::Random;
     pub use super::referee::Referee;
     pub use super::world::{FIRST_DATE, MILLIS, SECONDS, SimHost, World};
+    pub use crate::runtime::syncs::is_slow_sync;
 }

@@ -9,7 +9,7 @@ use raftcore_log::{Folder, PowerLoss, SimDisk};
 
 use super::network::{End, Network, address_text};
 use super::random::Random;
-use crate::engine::{Done, Engine, Job, Operation, Request};
+use crate::engine::{Done, Engine, Job, Operation, Request, SyncJob};
 use crate::types::error::Error;
 use crate::types::options::Options;
 
@@ -28,6 +28,8 @@ pub(super) enum Event<E> {
     /// The dialing side learns that nothing listens at the address.
     Refused(End),
     Job(usize, Box<Job>),
+    /// The write of a background sync reaches the disk, after the given time.
+    Sync(usize, SyncJob, u64),
     /// The result of a background job on this host, delivered once the job's simulated duration has
     /// passed.
     Done(usize, Box<Done>),
@@ -38,7 +40,7 @@ pub(super) enum Event<E> {
 pub struct SimHost {
     pub address: u64,
     pub disk: SimDisk,
-    /// The virtual time that each disk operation of the engine's event loop takes.
+    /// The virtual time that each disk operation of the event loop or of a sync job takes.
     pub disk_latency: u64,
     /// Limits how much a slow disk delays the host, so that a slow leader can stay leader. After
     /// each reading of the host's clock, only this many disk operations cost `disk_latency` each.
@@ -175,7 +177,7 @@ impl<E> World<E> {
         // Drop the host's queued background jobs. A job may own the state machine, which must be
         // dropped before a restart creates a new one.
         self.queue.retain(|_, event| match event {
-            Event::Job(owner, _) | Event::Done(owner, _) => *owner != host,
+            Event::Job(owner, _) | Event::Sync(owner, ..) | Event::Done(owner, _) => *owner != host,
             _ => true,
         });
         state.requests.clear();

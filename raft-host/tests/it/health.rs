@@ -61,6 +61,8 @@ fn a_command_succeeds_under_a_new_leader_when_the_leaders_disk_is_full() {
     let command = engines.propose(2, "x");
     let took = engines.run_until(|engines| engines.answer(command).is_some());
     assert!(engines.wait(command).is_ok() && took <= 3 * ELECTION_TIMEOUT, "{took:?}");
+    // The status shows the new leader from the next tick on.
+    engines.run(TICK);
     assert_ne!(engines.status(2).leader, Some(1));
     let warnings = engines.warnings(1);
     assert!(warnings.contains("hands over leadership, because its disk is full"), "{warnings}");

@@ -55,6 +55,7 @@ mod strangers;
 mod support;
 mod survivor_states;
 mod survivors;
+mod syncs;
 mod test_kit;
 mod timers;
 mod tls;

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::BytesMut;
-use raftcore_host::engine::{Ask, Done, Engine, Environment, Job, Operation, Request};
+use raftcore_host::engine::{Ask, Done, Engine, Environment, Job, Operation, Request, SyncJob};
+use raftcore_host::testing::parts::is_slow_sync;
 use raftcore_host::{Answer, Event, Metrics, Options, StateMachine};
 use raftcore_log::{Folder, SimDisk};
 
@@ -45,6 +46,10 @@ pub(crate) struct Outside {
     /// The pending results of state machine calls that take simulated time (see `call_time`). Each
     /// result is paired with the time at which it is due.
     results: Vec<(Duration, Done)>,
+    /// If set, syncs run in the background where they can, and take this long there.
+    pub(crate) sync_time: Option<Duration>,
+    /// The last background sync that has not run here, with its start and its duration.
+    pub(crate) sync: Option<(SyncJob, Duration, Duration)>,
     pub(crate) events: Vec<Event>,
     pub(crate) metrics: Metrics,
 }
@@ -90,6 +95,12 @@ impl Environment for Outside {
             time => self.results.push((self.now + time, done)),
         }
         None
+    }
+    fn takes_sync(&mut self, expected: Duration) -> bool {
+        self.sync_time.is_some() || is_slow_sync(expected)
+    }
+    fn run_sync(&mut self, job: SyncJob) {
+        self.sync = Some((job, self.now, self.sync_time.unwrap_or_default()));
     }
     fn event(&mut self, event: Event) {
         self.events.push(event);
@@ -157,11 +168,21 @@ impl Side {
     }
 
     pub(crate) fn next_turn(&self) -> Duration {
-        self.outside.results.iter().map(|(due, _)| *due).fold(self.engine.next_turn(), Ord::min)
+        let sync = self.outside.sync.as_ref().map(|(_, began, time)| *began + *time);
+        self.outside
+            .results
+            .iter()
+            .map(|(due, _)| *due)
+            .chain(sync)
+            .fold(self.engine.next_turn(), Ord::min)
     }
 
     pub(crate) fn turn(&mut self) {
         let now = self.outside.now;
+        if let Some((job, began, time)) = self.outside.sync.take_if(|it| it.1 + it.2 <= now) {
+            let mut readings = [began, began + time].into_iter();
+            self.engine.on_done(job.run(|| readings.next().unwrap()));
+        }
         for (_, done) in self.outside.results.extract_if(.., |(due, _)| *due <= now) {
             self.engine.on_done(done);
         }

@@ -4,7 +4,7 @@
 use raftcore::{ConfState, Index, Storage, StorageError};
 use raftcore_log::{Disk, GroupStorage, SimDisk};
 
-use crate::support::{compact_all, small_options, write_entries};
+use crate::support::{compact_all, open, small_options, write_entries};
 use crate::watched;
 
 #[test]
@@ -18,6 +18,42 @@ fn sync_does_not_wait_for_writes_made_after_it_started() {
     folder.sync().unwrap();
     watch.before_write.lock().unwrap().take();
     assert_eq!(folder.metrics().syncs, 1);
+}
+
+#[test]
+fn a_sealed_batch_is_synced_without_later_writes() {
+    let disk = SimDisk::new(1);
+    let folder = open(&disk).unwrap();
+    let storage = folder.create_group(1, ConfState::default()).unwrap();
+    folder.sync().unwrap();
+    let synced = || open(&disk.copy_of_synced()).unwrap().group(1).unwrap().last_index();
+    write_entries(&storage, 2, 1);
+    let end = folder.seal().unwrap();
+    write_entries(&storage, 1, 1);
+    assert_eq!((folder.seal(), synced()), (None, Ok(Index(0))));
+    folder.sync_sealed(end).unwrap();
+    assert_eq!(synced(), Ok(Index(2)));
+    folder.sync().unwrap();
+    assert_eq!(synced(), Ok(Index(3)));
+}
+
+#[test]
+fn sealing_adds_and_postpones_no_disk_operation() {
+    let operations = |seals: bool| -> Vec<u64> {
+        let disk = SimDisk::new(1);
+        let folder = open(&disk).unwrap();
+        let [idle, busy] = [1, 2].map(|id| folder.create_group(id, ConfState::default()).unwrap());
+        write_entries(&idle, 5, 100);
+        let write = |_| {
+            write_entries(&busy, 1, 700);
+            compact_all(&busy);
+            let end = seals.then(|| folder.seal()).flatten();
+            end.map_or_else(|| folder.sync(), |end| folder.sync_sealed(end)).unwrap();
+            disk.operations()
+        };
+        (0..200).map(write).collect()
+    };
+    assert_eq!(operations(true), operations(false));
 }
 
 /// Returns a group with five entries on disk, and installs a hook that runs just before the next

@@ -93,7 +93,7 @@ impl Group {
     pub(crate) fn finish_closing(&mut self, is_host_stopped: bool, context: &mut Context) -> bool {
         let is_closed = matches!(&self.phase, Phase::Ended(ended) if ended.is_closed);
         let is_done = |closing: &mut Box<Closing>| {
-            is_host_stopped || is_closed && !closing.deletes && !context.disk.needs_sync()
+            is_host_stopped || is_closed && !closing.deletes && !context.disk.must_block()
         };
         let Some(closing) = self.closing.take_if(is_done) else { return false };
         for (caller, _, answer) in closing.waiters {

@@ -165,7 +165,7 @@ impl Group {
 
     /// Whether the group has work that can run immediately.
     pub(crate) fn has_work(&self, context: &Context) -> bool {
-        self.running().is_some_and(Running::has_work) || self.can_continue_closing(context)
+        self.running().is_some_and(|it| it.has_work(context)) || self.can_continue_closing(context)
     }
 
     pub(crate) fn needs_ticks(&self) -> bool {

@@ -306,6 +306,12 @@ impl Engine {
             Finished::Fetched { group, result } => {
                 self.with_running(group, |group, context| group.on_fetched(result, context));
             }
+            Finished::Synced { end } => {
+                // The engine may have waited for this sync, and begun another.
+                if self.context.disk.background.as_ref().is_some_and(|sync| sync.job.end == end) {
+                    self.finish_background_sync(env);
+                }
+            }
             Finished::ChunkRead { connection, reader, offset, chunk } => {
                 self.on_chunk_read(connection, reader, offset, chunk, env);
             }

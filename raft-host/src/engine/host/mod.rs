@@ -8,6 +8,7 @@ mod inputs;
 mod invariants;
 mod requests;
 mod space;
+mod syncs;
 mod turn;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

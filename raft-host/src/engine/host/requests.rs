@@ -49,7 +49,8 @@ impl Engine {
                 self.accept_operation(operation, env);
             }
             let call = self.take_call(group, call, deadline);
-            if let Err(error) = self.check_running().and_then(|()| self.on_request(call, what)) {
+            if let Err(error) = self.check_running().and_then(|()| self.on_request(call, what, env))
+            {
                 self.context.out.answer(call.caller, Err(error));
             }
         }
@@ -78,13 +79,20 @@ impl Engine {
 
     // To avoid copying the request, this function and its helpers for writes and reads are inlined.
     #[inline(always)]
-    fn on_request(&mut self, call: Call, what: Ask) -> Result<(), Error> {
+    fn on_request(
+        &mut self,
+        call: Call,
+        what: Ask,
+        env: &mut dyn Environment,
+    ) -> Result<(), Error> {
         match what {
             Ask::Open(machine) => self.open_group(call, machine, None),
             Ask::Propose(kind, command) => self.propose(call, kind.into(), command),
             Ask::Read(query) => self.add_read(call, Reader::Query(query), None),
             Ask::Transfer(host) => self.wait(call, Until::Leads(HostId(host))),
             Ask::Close => {
+                // Let the commands that wait for the sync complete first.
+                self.finish_background_sync(env);
                 self.begin_closing(call.caller, call.deadline);
                 Ok(())
             }
@@ -104,6 +112,7 @@ impl Engine {
         match kind {
             OperationKind::Open { machine, members } => self.open_group(call, machine, members),
             OperationKind::Close { deletes } => {
+                self.finish_background_sync(env);
                 self.cancel_transfers(call.group, env);
                 self.close_group(call, deletes)
             }

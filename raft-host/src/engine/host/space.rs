@@ -41,6 +41,7 @@ impl Engine {
         if self.stopped.is_none() {
             let has_freed = is_idle && self.context.disk.limit_spare_files(0);
             if has_freed || self.context.disk.space.is_survey_due() {
+                self.finish_background_sync(env);
                 self.survey(env);
                 self.sync(env);
             }

@@ -110,9 +110,7 @@ impl Engine {
             });
         });
         self.context.peers.flush(env);
-        if self.sync(env) {
-            self.context.peers.flush(env);
-        }
+        self.continue_syncing(env);
         self.free_space(env);
         self.each_active(Running::use_machine);
     }
@@ -125,7 +123,7 @@ impl Engine {
             return deadlines.tick;
         }
         let may_sync = context.now() >= deadlines.retry_sync;
-        let has_work = may_sync && (context.disk.needs_sync() || groups.has_work())
+        let has_work = may_sync && (context.disk.is_sync_due() || groups.has_work())
             || self.inputs.has_late_results
             || !self.to_open.is_empty()
             || context.pages.has_next(context.now())
@@ -134,7 +132,8 @@ impl Engine {
         if has_work {
             return Duration::ZERO;
         }
-        [deadlines.next_chunk, deadlines.dial, groups.next_alarm()]
+        let sync = context.disk.background.as_ref().map(|sync| sync.deadline);
+        [deadlines.next_chunk, deadlines.dial, groups.next_alarm(), sync]
             .into_iter()
             .flatten()
             .fold(deadlines.tick, Ord::min)
@@ -150,35 +149,6 @@ impl Engine {
         self.deadlines.tick = self.context.now() + self.context.tick();
         self.deadlines.next_chunk = None;
         self.take_requests(env);
-    }
-
-    /// Syncs all writes that peers or callers wait for, and notifies the nodes. Returns whether the
-    /// sync succeeded.
-    pub(super) fn sync(&mut self, env: &mut dyn Environment) -> bool {
-        if self.context.now() < self.deadlines.retry_sync || self.stopped.is_some() {
-            return false;
-        }
-        while self.context.disk.needs_sync() {
-            self.context.disk.folder.set_lent_bytes(self.context.pages.bytes());
-            let began = env.now();
-            if let Err(error) = self.context.disk.sync() {
-                self.on_log_error(error);
-                return false;
-            }
-            self.context.out.stopwatch = env.now();
-            self.context.disk.sync_times.note(began, self.context.out.stopwatch);
-            self.context.out.metrics.sync_times.observe(self.last_sync());
-            let Context { peers, disk, after_sync, .. } = &mut self.context;
-            peers.on_synced(disk.incarnation());
-            // Send the frames that waited for the sync. Free the memory of `after_sync` rather than
-            // reuse it, because the list is long only while many groups are being created.
-            std::mem::take(after_sync).into_iter().for_each(|(to, frame)| peers.send(to, &frame));
-            self.each_active(|group, context| {
-                group.on_synced(context)?;
-                group.flush(context)
-            });
-        }
-        true
     }
 
     /// Handles an error of the log. A full disk is recoverable, but any other failed write or sync

@@ -99,7 +99,7 @@ impl Known {
             .try_for_each(|host| write(host, &self.hosts[&host]))
     }
 
-    pub(super) fn on_synced(&mut self) {
+    pub(crate) fn on_synced(&mut self) {
         self.has_new_run &= !self.changed.is_empty();
     }
 }

@@ -311,13 +311,6 @@ impl Peers {
         self.directory.clear();
     }
 
-    /// Called after a sync has made `incarnation` durable. An `Incarnation` counts the host's
-    /// starts and syncs on this data folder.
-    pub(crate) fn on_synced(&mut self, incarnation: Incarnation) {
-        self.local.incarnation = incarnation;
-        self.known.on_synced();
-    }
-
     /// Whether the peer that `route` names is connected, and its send buffer holds fewer than
     /// `limit` unsent bytes.
     pub(crate) fn has_room(&self, route: Route, limit: usize) -> bool {

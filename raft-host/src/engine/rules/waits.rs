@@ -66,7 +66,7 @@ pub(crate) struct Facts<'a> {
     pub(crate) directory: &'a Directory,
     pub(crate) confirmations: &'a Replies<Confirmation>,
     pub(crate) snapshots: &'a Schedule,
-    /// Whether everything that was written to the log is durable.
+    /// Whether the writes that calls wait for are durable. Later entries need not be.
     pub(crate) is_synced: bool,
     pub(crate) leader: Option<HostId>,
     pub(crate) is_leader: bool,

@@ -74,7 +74,7 @@ impl Running {
         // is freed only by applying entries and then taking a snapshot.
         let replaying = self.work.replaying.as_mut().filter(|_| !context.disk.is_space_short);
         let Some(replaying) = replaying else { return std::mem::take(&mut self.to_apply) };
-        if !context.disk.needs_sync() {
+        if !context.disk.must_block() {
             replaying.on_synced();
         }
         let last = last_of(&self.to_apply);

@@ -84,7 +84,7 @@ impl Running {
             directory: &context.peers.directory,
             confirmations: &self.confirmations,
             snapshots: &self.snapshots,
-            is_synced: !context.disk.needs_sync(),
+            is_synced: !context.disk.must_block(),
             leader: self.leader().map(|leader| leader.host),
             is_leader: self.is_leader(),
             watched_term: self.watched_term(),

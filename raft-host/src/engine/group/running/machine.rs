@@ -119,7 +119,7 @@ impl Running {
         let notes = self.notes(&batches);
         let after = self.applied_index();
         self.work.apply_wait.begin(Round {
-            to: self.commit(),
+            to: self.synced_commit(),
             began: context.out.stopwatch,
             commands: self.applied.state.commands,
             is_alone: context.backlog_bytes == self.backlog.bytes,

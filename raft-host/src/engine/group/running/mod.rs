@@ -177,8 +177,9 @@ impl Running {
     }
 
     /// Whether the group has work that can run immediately.
-    pub(crate) fn has_work(&self) -> bool {
-        self.may_apply() || self.node.has_ready()
+    pub(crate) fn has_work(&self, context: &Context) -> bool {
+        let may_append = self.replication.holds_commands && context.disk.background.is_none();
+        self.may_apply() || self.node.has_ready() || may_append
     }
 
     pub(crate) fn is_leader(&self) -> bool {
@@ -227,6 +228,11 @@ impl Running {
 
     const fn commit(&self) -> Index {
         self.node.hard_state().commit
+    }
+
+    /// The last entry that is both committed and synced here, and so may be applied.
+    fn synced_commit(&self) -> Index {
+        self.node.backlog().end.prev()
     }
 
     const fn applied_index(&self) -> Index {

@@ -29,6 +29,7 @@ fn refuse(part: &Forwarded, tag: GroupTag, reason: Option<&str>, context: &mut C
 impl Running {
     /// Appends or forwards the queued commands, and requests a read index.
     pub(crate) fn propose(&mut self, context: &mut Context) -> Result<(), Failure> {
+        self.replication.holds_commands = false;
         self.continue_failover(context)?;
         let term = self.term();
         self.calls.proposals.forget_forwarded(self.is_leader().then_some(term));
@@ -96,6 +97,10 @@ impl Running {
             return;
         }
         self.wake(context);
+        if context.disk.background.is_some() {
+            self.replication.holds_commands = true;
+            return;
+        }
         let term = self.term();
         let time = self.next_time(context);
         let refusal = self.refusal(context);

@@ -15,8 +15,12 @@ use crate::engine::rules::waits::Until;
 /// Unfinished work from `Ready` values that were already taken from the Raft node.
 #[derive(Default)]
 pub(super) struct Replication {
-    /// Replies that wait for the next sync.
+    /// Replies that wait for a sync. The first `sealed_replies` of them wait only for the one that
+    /// runs in the background.
     replies: Vec<Reply>,
+    sealed_replies: usize,
+    /// Whether commands wait for the end of the background sync, to share the next entry.
+    pub(super) holds_commands: bool,
     /// Unsent append messages that have no entries and only announce the commit index. Such a
     /// message is dropped if a later append is sent to the same member.
     commit_notices: Vec<Message>,
@@ -28,6 +32,8 @@ pub(super) struct Replication {
     /// Whether the log holds a snapshot from the leader that the state machine has not restored
     /// yet.
     pub(super) has_new_snapshot: bool,
+    /// Whether the log's record of that snapshot is not durable yet.
+    pub(super) has_unsynced_snapshot: bool,
 }
 
 impl Replication {
@@ -153,6 +159,8 @@ impl Running {
         self.storage.write_append(&append)?;
         if append.snapshot.is_some() {
             self.replication.has_new_snapshot = true;
+            self.replication.has_unsynced_snapshot = true;
+            context.disk.request_sync();
             self.backlog.clear(context);
         }
         self.backlog.on_stored(&append.entries, context);
@@ -181,11 +189,40 @@ impl Running {
             && !self.others().any(|(route, _)| context.peers.directory.is_connected(route))
             && !self.replication.replies.iter().any(|reply| matches!(reply, Reply::Peer(_)))
             && is_only_voter(&self.node.status().membership);
-        if is_alone {
-            context.disk.request_sync();
-        } else {
-            context.disk.request_sync_for_promise();
+        context.disk.request_background_sync(!is_alone);
+    }
+
+    /// Whether the end of a sync will give this member work.
+    pub(crate) const fn awaits_sync(&self) -> bool {
+        !self.replication.is_synced() || self.replication.holds_commands
+    }
+
+    /// Called when a background sync begins, which covers all writes so far.
+    pub(crate) const fn on_sealed(&mut self) {
+        self.replication.sealed_replies = self.replication.replies.len();
+    }
+
+    /// Called after a background sync. Replies from its time wait for the next sync, if any write
+    /// has requested one.
+    pub(crate) fn on_background_synced(&mut self, context: &mut Context) -> Result<(), Failure> {
+        if !context.disk.needs_sync() {
+            return self.on_synced(context);
         }
+        let later = self.replication.replies.split_off(self.replication.sealed_replies);
+        self.release_replies(context)?;
+        self.replication.replies = later;
+        Ok(())
+    }
+
+    fn release_replies(&mut self, context: &mut Context) -> Result<(), Failure> {
+        self.replication.sealed_replies = 0;
+        for reply in std::mem::take(&mut self.replication.replies) {
+            match reply {
+                Reply::Peer(message) => self.send(&message, context)?,
+                Reply::Local(response) => self.node.storage_response(response)?,
+            }
+        }
+        Ok(())
     }
 
     /// Called after the log is synced: notifies the Raft node, and sends the replies that waited
@@ -195,12 +232,8 @@ impl Running {
         if std::mem::take(&mut self.work.has_former_mark) {
             self.request_persist();
         }
-        for reply in std::mem::take(&mut self.replication.replies) {
-            match reply {
-                Reply::Peer(message) => self.send(&message, context)?,
-                Reply::Local(response) => self.node.storage_response(response)?,
-            }
-        }
+        self.replication.has_unsynced_snapshot = false;
+        self.release_replies(context)?;
         if self.calls.waits.any(|until| matches!(until, Until::Saved(_))) {
             self.finish_waits(context);
         }

@@ -58,7 +58,7 @@ impl Running {
         }
         let is_idle = self.machine.is_some()
             && !self.is_closing
-            && !self.has_work()
+            && !self.has_work(context)
             && self.replication.is_synced()
             && !context.out.has_jobs(self.tag.group);
         let member_identity =

@@ -68,7 +68,7 @@ impl Running {
         // Restore only after the received snapshot is synced to the log, because a durable state
         // machine must not get ahead of the log.
         let is_due = self.replication.has_new_snapshot
-            && self.replication.is_synced()
+            && !self.replication.has_unsynced_snapshot
             && self.machine.is_some();
         if !is_due || !context.restores.begin(self.tag.group) {
             return Ok(());

@@ -164,9 +164,11 @@ impl Groups {
             }
             let has_work = slot.group.has_work(context);
             self.has_work |= has_work;
-            // `needs_sync` is still set at this point if the disk sync has failed. Keep the group
-            // active until a sync succeeds.
-            slot.is_active = has_work || context.disk.needs_sync();
+            // Only active groups learn that a sync has ended. One is still due at this point if it
+            // has failed, or was requested late in the turn.
+            slot.is_active = has_work
+                || context.disk.is_sync_due()
+                || slot.group.running().is_some_and(Running::awaits_sync);
             slot.is_active
         });
     }

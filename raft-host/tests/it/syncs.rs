@@ -1,0 +1,209 @@
+//! Syncs that run in the background: what waits for them, and what does not. In these tests, a
+//! sync that blocks the engine takes no virtual time.
+
+use std::time::Duration;
+
+use raftcore_host::engine::{Ask, CommandKind, OperationKind, Reader};
+use raftcore_host::{ErrorKind, Options};
+
+use crate::engines::{Call, Engines, TICK};
+use crate::health::fill_disks;
+use crate::pair::{ELECTION_TIMEOUT, Outside};
+
+const SYNC: Duration = Duration::from_millis(10);
+
+fn outside(engines: &mut Engines, host: u64) -> &mut Outside {
+    &mut engines.sides.get_mut(&host).unwrap().outside
+}
+
+/// Starts hosts with two groups, both led by host 1. The hosts in `slow` have slow disks.
+fn with_slow_disks(hosts: u64, slow: &[u64], change: fn(&mut Options)) -> Engines {
+    let mut engines = Engines::founded_with(hosts, 2, change);
+    engines.write(1, "a");
+    engines.run(2 * ELECTION_TIMEOUT);
+    slow.iter().for_each(|host| outside(&mut engines, *host).sync_time = Some(SYNC));
+    engines
+}
+
+/// Writes to group 1 so often that a slow follower always has unsynced entries, until the condition
+/// holds. Returns how long that took.
+#[track_caller]
+fn write_until(engines: &mut Engines, is_so: impl Fn(&Engines) -> bool) -> Duration {
+    let start = engines.now;
+    while !is_so(engines) {
+        assert!(engines.now < start + 3 * ELECTION_TIMEOUT, "timed out in virtual time");
+        engines.propose(1, "forget:");
+        engines.run(SYNC * 3 / 10);
+    }
+    engines.now - start
+}
+
+fn time_to_succeed(engines: &mut Engines, call: Call) -> Duration {
+    let took = engines.run_until(|engines| engines.answer(call).is_some());
+    engines.wait(call).unwrap();
+    took
+}
+
+fn local_read() -> OperationKind {
+    OperationKind::Read { reader: Reader::Query(Vec::new()), min_index: Some(0) }
+}
+
+#[test]
+fn reads_do_not_wait_for_a_sync_but_a_write_does() {
+    let mut engines = with_slow_disks(3, &[1, 2, 3], |_| {});
+    let write = engines.propose(2, "b");
+    for host in [1, 2] {
+        for (group, state) in [(1, "a"), (2, "")] {
+            let linearizable = engines.ask_in(group, host, Ask::Read(Vec::new()));
+            let local = engines.operate_in(group, host, local_read());
+            assert_eq!(engines.answer(linearizable), Some(&Ok(state.into())));
+            assert_eq!(engines.answer(local), Some(&Ok(state.into())));
+        }
+    }
+    assert_eq!(time_to_succeed(&mut engines, write), SYNC);
+}
+
+#[test]
+fn a_member_applies_only_what_it_has_synced() {
+    for (slow, fast) in [(1, 2), (2, 1)] {
+        let mut engines = with_slow_disks(3, &[slow], |_| {});
+        let write = engines.propose(fast, "b");
+        assert_eq!(time_to_succeed(&mut engines, write), Duration::ZERO);
+        let read = engines.ask(slow, Ask::Read(Vec::new()));
+        assert_eq!(time_to_succeed(&mut engines, read), SYNC);
+        assert_eq!(engines.wait(read).unwrap(), b"a b");
+    }
+}
+
+#[test]
+fn an_entry_that_arrives_during_a_sync_is_acknowledged_after_the_next() {
+    let mut engines = with_slow_disks(3, &[2, 3], |_| {});
+    let writes = ["b", "c"].map(|command| engines.propose(1, command));
+    assert_eq!(writes.map(|write| time_to_succeed(&mut engines, write)), [SYNC, SYNC]);
+}
+
+#[test]
+fn commands_that_arrive_during_a_sync_share_the_next_entry() {
+    let mut engines = with_slow_disks(3, &[1], |_| {});
+    let before = engines.status(1).applied;
+    let writes = [1, 2, 3, 1].map(|host| engines.propose(host, "b"));
+    assert_eq!(time_to_succeed(&mut engines, writes[3]), 2 * SYNC);
+    assert_eq!(engines.status(1).applied, before + 2);
+}
+
+#[test]
+fn held_commands_are_proposed_when_a_blocking_sync_takes_over() {
+    let mut engines = with_slow_disks(1, &[1], |_| {});
+    engines.ask_in(2, 1, Ask::Propose(CommandKind::Plain, b"x".into()));
+    let held = engines.propose(1, "b");
+    engines.operate_in(2, 1, OperationKind::Snapshot);
+    assert!(time_to_succeed(&mut engines, held) <= SYNC);
+}
+
+#[test]
+fn a_quiet_groups_snapshot_does_not_wait_for_a_busy_group() {
+    let mut engines = with_slow_disks(3, &[2], |_| {});
+    let first = engines.operate_in(2, 2, OperationKind::Snapshot);
+    engines.wait(first).unwrap();
+    // The second call checks the stored file, in a job that ends while group 1 is busy.
+    engines.hang(2, true);
+    let second = engines.operate_in(2, 2, OperationKind::Snapshot);
+    engines.propose(1, "b");
+    engines.hang(2, false);
+    assert!(write_until(&mut engines, |it| it.answer(second).is_some()) <= SYNC);
+    engines.wait(second).unwrap();
+}
+
+#[test]
+fn a_received_snapshot_is_restored_under_steady_writes() {
+    let mut engines = with_slow_disks(3, &[], |options| options.snapshot_entries = 500);
+    // The state machine is still busy when the snapshot has been synced.
+    engines.set_apply_time(3, ELECTION_TIMEOUT / 2);
+    engines.write(1, "b");
+    let is_free = engines.now + ELECTION_TIMEOUT / 2;
+    engines.set_apply_time(3, Duration::ZERO);
+    engines.part([1, 3]);
+    (0..1010).for_each(|_| engines.write(1, "forget:"));
+    engines.parted.clear();
+    outside(&mut engines, 3).sync_time = Some(SYNC);
+    write_until(&mut engines, |it| it.controls[&3].restore.passed() > 0);
+    assert!(engines.now <= is_free + SYNC, "restored {:?} late", engines.now - is_free);
+}
+
+#[test]
+fn a_followers_syncs_do_not_count_as_time_to_apply() {
+    // The window shrinks if entries wait for a tenth of the timeout, which is half a sync.
+    let mut engines = with_slow_disks(3, &[2], |options| options.timeout = 5 * SYNC);
+    let burst = engines.propose_many(2, "forget:", 5000);
+    let took = write_until(&mut engines, |it| it.answer(burst[4999]).is_some());
+    assert!(took <= 12 * SYNC, "{took:?}");
+}
+
+#[test]
+fn a_sync_is_timed_once_and_by_the_thread_that_runs_it() {
+    let mut engines = with_slow_disks(1, &[1], |_| {});
+    let before = outside(&mut engines, 1).metrics.sync_times.clone();
+    let write = engines.propose(1, "b");
+    let (job, ..) = outside(&mut engines, 1).sync.take().unwrap();
+    let mut readings = [Duration::ZERO, SYNC].into_iter();
+    let done = job.run(|| readings.next().unwrap());
+    // The result is so late that the engine takes over. It must not end the next sync either.
+    engines.wait(write).unwrap();
+    let next = engines.propose(1, "c");
+    engines.sides.get_mut(&1).unwrap().engine.on_done(done);
+    engines.operate(1, local_read());
+    assert_eq!(time_to_succeed(&mut engines, next), SYNC);
+    engines.run(TICK);
+    let after = &outside(&mut engines, 1).metrics.sync_times;
+    assert_eq!((after.count() - before.count(), after.sum() - before.sum()), (2, 2 * SYNC));
+}
+
+#[test]
+fn the_engine_waits_for_a_sync_that_has_run_for_a_tick() {
+    let mut engines = with_slow_disks(1, &[], |_| {});
+    outside(&mut engines, 1).sync_time = Some(100 * ELECTION_TIMEOUT);
+    engines.run(TICK / 3);
+    let write = engines.propose(1, "b");
+    assert_eq!(time_to_succeed(&mut engines, write), TICK);
+}
+
+#[test]
+fn a_failed_background_sync_stops_the_host() {
+    let mut engines = with_slow_disks(1, &[1], |_| {});
+    let [written, held] = ["b", "c"].map(|command| engines.propose(1, command));
+    let disk = engines.disks[&1].clone();
+    let failing = disk.operations() + 1;
+    disk.fail_sync_at(failing, std::io::ErrorKind::Other);
+    assert_eq!(engines.wait(written).unwrap_err().kind, ErrorKind::OutcomeUnknown);
+    assert_eq!(engines.wait(held).unwrap_err().kind, ErrorKind::CannotContinue);
+    assert!(engines.sides[&1].engine.stopped().is_some());
+    assert_eq!(disk.operations(), failing, "a failed sync must not be repeated");
+}
+
+#[test]
+fn a_leader_whose_slow_disk_is_full_hands_over() {
+    let mut engines = with_slow_disks(3, &[1, 2, 3], |_| {});
+    fill_disks(&mut engines, &[1]);
+    let write = engines.propose(2, "b");
+    assert!(time_to_succeed(&mut engines, write) <= 3 * ELECTION_TIMEOUT);
+    assert!(engines.run_until(|it| matches!(it.status(2).leader, Some(2 | 3))) <= TICK);
+}
+
+#[test]
+fn closing_the_host_completes_the_commands_that_wait_for_a_sync() {
+    let mut engines = with_slow_disks(1, &[1], |_| {});
+    let writes = ["b", "c"].map(|command| engines.propose(1, command));
+    let close = engines.ask(1, Ask::Close);
+    engines.wait(close).unwrap();
+    assert!(writes.iter().all(|write| matches!(engines.answer(*write), Some(Ok(_)))));
+    assert_eq!(engines.controls[&1].stored().unwrap(), "a b c");
+}
+
+#[test]
+fn closing_a_group_completes_the_command_that_is_being_synced() {
+    let mut engines = with_slow_disks(1, &[1], |_| {});
+    let write = engines.propose(1, "b");
+    let close = engines.operate(1, OperationKind::Close { deletes: false });
+    engines.wait(close).unwrap();
+    engines.wait(write).unwrap();
+}
