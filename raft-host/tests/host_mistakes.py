@@ -368,4 +368,31 @@ MISTAKES = [
     ("survivors still trust a leader whose host refuses connections",
      "connections::a_leader_whose_port", "group/running/failover.rs",
      "Ok(self.node.forget_leader()?)", "Ok(())"),
+    ("a reply is released one sync early", "promises", "group/running/ready.rs",
+     "split_off(self.replication.sealed_replies)", "split_off(self.replication.replies.len())"),
+    ("a vote is sent before its sync", "promises", "group/running/ready.rs",
+     "self.drain(context)?;",
+     """self.drain(context)?;
+        for reply in self.replication.replies.clone() {
+            if let Reply::Peer(vote @ Message { body: Body::VoteResponse(_), .. }) = reply {
+                self.send(&vote, context)?;
+            }
+        }"""),
+    ("an epoch is announced before it is durable", "promises", "host/syncs.rs",
+     "env.run_sync(job);",
+     "env.run_sync(job); self.context.peers.local.incarnation = self.context.disk.incarnation();"),
+    ("a snapshot call waits for the writes of other groups", "syncs::a_quiet_groups_snapshot",
+     "group/running/calls.rs", "disk.must_block()", "disk.needs_sync()"),
+    ("a received snapshot waits for later entries", "syncs::a_received_snapshot",
+     "group/running/snapshots.rs", "!self.replication.has_unsynced_snapshot",
+     "self.replication.is_synced()"),
+    ("a sync counts as time to apply", "syncs::a_followers_syncs", "group/running/machine.rs",
+     "to: self.synced_commit()", "to: self.commit()"),
+    ("held commands wait for a tick after a blocking sync", "syncs::held_commands",
+     "group/running/mod.rs", "|| may_append", "|| may_append && false"),
+    ("the engine's delay counts as the time of a sync", "syncs::a_sync_is_timed_once",
+     "host/syncs.rs", "self.note_sync(took, env.now());",
+     "self.note_sync(took.max(env.now() + self.context.tick() - sync.deadline), env.now());"),
+    ("a leader goes on while its disk hangs", "syncs::the_engine_waits", "host/syncs.rs",
+     "env.now() + tick", "env.now() + tick * 30"),
 ]

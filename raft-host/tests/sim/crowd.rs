@@ -14,6 +14,7 @@ use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, Random, World, 
 use raftcore_host::{Answer, Event as HostEvent, Options};
 use raftcore_log::PowerLoss;
 
+use crate::disks::with_cloud_disks;
 use crate::failure::{self, check};
 use crate::history::{History, lock};
 use crate::host::{LINK_LATENCY, SEGMENT_BYTES};
@@ -64,7 +65,7 @@ impl Crowd {
     pub(crate) fn new(seed: u64, trace_level: u64) -> Self {
         let mut random = Random::new(seed);
         Self {
-            world: World::new(random.next(), HOSTS),
+            world: with_cloud_disks(seed, World::new(random.next(), HOSTS)),
             plan: Plan::new(seed, "none"),
             random,
             hosts: Default::default(),

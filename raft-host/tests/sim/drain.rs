@@ -13,6 +13,7 @@ use raftcore_host::testing::parts::{
 use raftcore_host::{Answer, ApplyError, At, ErrorKind, Event as HostEvent, Options, StateMachine};
 use raftcore_log::Disk;
 
+use crate::disks::with_cloud_disks;
 use crate::exemptions::allowed;
 use crate::failure::{self, check};
 use crate::simulator::{seconds, trace};
@@ -56,7 +57,7 @@ pub(crate) struct Drain {
 impl Drain {
     pub(crate) fn new(seed: u64, trace_level: u64) -> Self {
         let mut random = Random::new(seed);
-        let world = World::new(random.next(), random.pick(&[1, 3]));
+        let world = with_cloud_disks(seed, World::new(random.next(), random.pick(&[1, 3])));
         let answers = BTreeMap::new();
         Self { world, random, answers, last_call: 0, size: 0, trace_level, events: 0 }
     }

@@ -9,10 +9,10 @@
 
 /// Behaviour that the guide (`docs/src`) allows.
 pub(crate) mod allowed {
-    use raftcore_host::testing::parts::MILLIS;
     use raftcore_host::{Error, ErrorKind, Metrics, Status};
     use raftcore_log::{Disk, SimDisk};
 
+    use crate::disks::MAX_HEALTHY_LATENCY;
     use crate::episodes::FailedCall;
     use crate::history::History;
     use crate::host::{HostState, SEGMENT_BYTES};
@@ -30,7 +30,7 @@ pub(crate) mod allowed {
     pub(crate) fn is_unwell(sim: &Simulator, host: usize) -> bool {
         sim.hosts[host].is_disk_limited
             || sim.applies_slowly(host)
-            || sim.world.hosts[host].disk_latency > MILLIS
+            || sim.world.hosts[host].disk_latency > MAX_HEALTHY_LATENCY
     }
 
     /// A machine that takes this many percent of the majority's time may fall ever further behind,
@@ -378,6 +378,7 @@ pub(crate) mod margins {
     use raftcore_host::testing::parts::{MILLIS, SECONDS, SimHost};
 
     use crate::conditions::MAX_LATENESS;
+    use crate::disks::MAX_HEALTHY_LATENCY;
     use crate::host::{HostState, MAX_SKEW, MEMORY_BYTES};
     use crate::plan::{Feature, Plan};
     use crate::simulator::{CLONE, Simulator};
@@ -433,7 +434,7 @@ pub(crate) mod margins {
     /// The status of a paused or slow event loop is stale. A real host corrects it from its watch
     /// thread, which the simulator does not run.
     pub(crate) const fn has_stale_status(host: &SimHost, now: u64) -> bool {
-        host.busy_until > now + 100 * MILLIS || host.disk_latency > MILLIS
+        host.busy_until > now + 100 * MILLIS || host.disk_latency > MAX_HEALTHY_LATENCY
     }
 
     /// How far `at.time` may lie outside the time between a command's proposal and its first

@@ -12,6 +12,7 @@ use raftcore_host::testing::parts::{
 };
 use raftcore_host::{Answer, ApplyError, At, Event, Metrics, Options, StateMachine};
 
+use crate::disks::cloud_latency;
 use crate::failure::{self, check};
 use crate::simulator::seconds;
 
@@ -21,7 +22,7 @@ const CALL_TIMEOUT: u64 = 10 * SECONDS;
 /// The host that leads all groups before the fault.
 const LEADER: usize = 0;
 
-struct Nothing;
+pub(crate) struct Nothing;
 
 impl StateMachine for Nothing {
     fn apply(&mut self, _command: &[u8], _at: At) -> Result<Vec<u8>, ApplyError> {
@@ -42,6 +43,7 @@ struct Load;
 
 struct Cluster {
     world: World<Load>,
+    seed: u64,
     random: Random,
     groups: u64,
     /// By host: its part of the latency to any other host.
@@ -68,6 +70,7 @@ impl Cluster {
             distances: (0..hosts).map(|_| random.between(50, farthest)).collect(),
             callers: (1..hosts).collect(),
             has_load: random.percent(50),
+            seed,
             random,
             calls: BTreeMap::new(),
             last_number: 0,
@@ -92,7 +95,8 @@ impl Cluster {
         let mut options = Options::new(host as u64 + 1, members);
         options.log.segment_bytes = 256 << 10;
         options.log.reserve_bytes = 256 << 10;
-        self.world.hosts[host].disk_latency = self.random.between(50, 2 * MILLIS);
+        self.world.hosts[host].disk_latency =
+            cloud_latency(self.seed, host).unwrap_or(self.random.between(50, 2 * MILLIS));
         self.world.start(host, &options).expect("a host should start");
         (1..=self.groups).for_each(|group| self.ask(host, group, Ask::Open(Box::new(Nothing))));
     }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use raftcore_host::testing::parts::{MILLIS, SECONDS};
 use raftcore_log::{Disk, ErrorKind, Folder, PowerLoss};
 
+use crate::disks::MAX_HEALTHY_LATENCY;
 use crate::failure::check;
 use crate::host::LINK_LATENCY;
 use crate::plan::Feature;
@@ -65,8 +66,9 @@ impl Simulator {
                 self.pause(host, time);
             }
             16 => {
+                let usual = state.healthy_disk_latency;
                 machine.disk_latency =
-                    self.random.pick(&[100, 100, 100, 20 * MILLIS, 300 * MILLIS]);
+                    self.random.pick(&[usual, usual, usual, 20 * MILLIS, 300 * MILLIS]);
                 trace!(
                     self,
                     "fault: each disk operation of {state} takes {}",
@@ -107,6 +109,17 @@ impl Simulator {
         let busy_until = &mut self.world.hosts[host].busy_until;
         *busy_until = (self.world.now + time).max(*busy_until);
         state.disturbed_at = state.disturbed_at.max(self.world.now + time);
+    }
+
+    /// Sometimes brings a planned power failure forward to the sync job that has just begun.
+    pub(crate) fn hasten_power_failure(&mut self, host: usize) {
+        let disk = &self.world.hosts[host].disk;
+        let next = disk.operations() + 1;
+        let planned = &mut self.hosts[host].power_fails_at;
+        if planned.is_some_and(|at| at > next) && self.random.percent(5) {
+            disk.fail_power_at(next);
+            *planned = Some(next);
+        }
     }
 
     pub(crate) fn fail_power(&mut self, host: usize) {
@@ -169,7 +182,8 @@ impl Simulator {
     fn repair_disks(&mut self) {
         self.free_disks();
         for (state, machine) in self.hosts.iter().zip(&mut self.world.hosts) {
-            if std::mem::replace(&mut machine.disk_latency, 100) > MILLIS {
+            let before = std::mem::replace(&mut machine.disk_latency, state.healthy_disk_latency);
+            if before > MAX_HEALTHY_LATENCY {
                 trace!(self, "repair: the disk of {state} is fast");
             }
         }

@@ -21,6 +21,7 @@ use raftcore_host::testing::parts::{
 };
 use raftcore_host::{Answer, ApplyError, At, Event as HostEvent, Metrics, Options, StateMachine};
 
+use crate::disks::cloud_latency;
 use crate::exemptions::{allowed, known_faults, margins};
 use crate::failure::{self, check};
 use crate::latency::IdealQueue;
@@ -32,7 +33,7 @@ const CALL_TIMEOUT: u64 = 10 * SECONDS;
 /// The slowest machine that leads and makes calls, in percent of the majority's time.
 pub(crate) const MAX_FIT_SLOWNESS: u64 = 110;
 const LONGEST_CALL: u64 = ELECTION_TIMEOUT / 3;
-/// The most time that a call spends on syncs, and on handing jobs to other threads.
+/// The most time that a call spends on fast syncs, and on handing jobs to other threads.
 const SYNCS: u64 = 5 * MILLIS;
 const RUN_TIME: u64 = 60 * SECONDS;
 const MAX_HAND_OVERS: u64 = 3;
@@ -47,6 +48,8 @@ struct Workload {
     slowness: Vec<u64>,
     /// By host: its part of the latency to any other host.
     distances: Vec<u64>,
+    /// By host: the time of a sync, unless its disk is fast.
+    cloud_disks: Vec<Option<u64>>,
     shares_processor: bool,
     mean_cost: u64,
     batch_cost: u64,
@@ -59,7 +62,7 @@ struct Workload {
 }
 
 impl Workload {
-    fn new(random: &mut Random) -> Self {
+    fn new(seed: u64, random: &mut Random) -> Self {
         let hosts = random.pick(&[1, 3, 3, 3, 5]);
         let groups = random.pick(&[1, 1, 4, 16]);
         let mut slowness: Vec<u64> =
@@ -74,6 +77,7 @@ impl Workload {
             groups,
             slowness,
             distances: (0..hosts).map(|_| random.between(50, farthest)).collect(),
+            cloud_disks: (0..hosts).map(|host| cloud_latency(seed, host)).collect(),
             shares_processor: !has_long_saves && random.percent(80),
             mean_cost: random.pick(&[500, 2000, 10_000, 30_000, 80_000, LONGEST_CALL * 5 / 9]),
             batch_cost: random.pick(&[0, 0, 20 * MILLIS]) / groups,
@@ -101,9 +105,11 @@ impl Workload {
     }
 
     /// The time that a call needs besides the commands. It waits for the running batch and for its
-    /// own, and for one more while a small window grows.
+    /// own, and for one more while a small window grows. It also waits for the running sync and
+    /// for its own.
     fn overhead(&self) -> u64 {
-        self.round_trips() + SYNCS + 3 * self.batch_cost * self.groups
+        let slowest_sync = self.cloud_disks.iter().flatten().max().unwrap_or(&0);
+        self.round_trips() + SYNCS + 2 * slowest_sync + 3 * self.batch_cost * self.groups
     }
 
     /// The hosts that lead and make calls. A much slower host cannot carry the load, so it is
@@ -185,7 +191,7 @@ pub(crate) struct Harm {
 impl Harm {
     pub(crate) fn new(seed: u64, trace_level: u64) -> Self {
         let mut random = Random::new(seed);
-        Self::with(Workload::new(&mut random), random, trace_level)
+        Self::with(Workload::new(seed, &mut random), random, trace_level)
     }
 
     fn with(workload: Workload, mut random: Random, trace_level: u64) -> Self {
@@ -241,7 +247,8 @@ impl Harm {
         let mut options = Options::new(host as u64 + 1, members);
         options.log.segment_bytes = 256 << 10;
         options.log.reserve_bytes = 256 << 10;
-        self.world.hosts[host].disk_latency = self.random.between(50, 500);
+        self.world.hosts[host].disk_latency =
+            self.workload.cloud_disks[host].unwrap_or(self.random.between(50, 500));
         self.world.hosts[host].drift = self.random.between(0, 2000);
         self.world.start(host, &options).expect("a host should start on an empty disk");
         let Workload { batch_cost, save_cost, .. } = self.workload;
@@ -477,6 +484,7 @@ fn a_burst_in_one_of_many_distant_groups_does_no_harm() {
             groups: 16,
             slowness: vec![100; 3],
             distances: vec![32_114, 23_610, 28_466],
+            cloud_disks: (0..3).map(|host| cloud_latency(seed, host)).collect(),
             shares_processor: true,
             mean_cost: 30 * MILLIS,
             batch_cost: 1250,

@@ -11,6 +11,7 @@ use raftcore_host::{Event as HostEvent, Options, Status};
 use raftcore_log::PowerLoss;
 
 use crate::clients::Call;
+use crate::disks::cloud_latency;
 use crate::exemptions::{allowed, known_faults};
 use crate::failure::{self, check};
 use crate::machine::{Databases, Machine, new_databases};
@@ -56,6 +57,8 @@ pub(crate) struct HostState {
     pub(crate) clock_error: i64,
     /// The maximum latency to and from the host.
     pub(crate) link_latency: u64,
+    /// The time of a disk operation after a repair.
+    pub(crate) healthy_disk_latency: u64,
     pub(crate) is_disk_limited: bool,
     /// The number of the disk operation at which the power will fail, if a power failure is
     /// scheduled.
@@ -93,7 +96,8 @@ impl HostState {
     pub(crate) fn new(place: usize, host: &mut SimHost, plan: &Plan, random: &mut Random) -> Self {
         host.drift = random.between(0, 2000);
         host.date_error = random.between(0, MAX_SKEW) as i64;
-        host.disk_latency = random.between(50, 500);
+        let cloud_latency = cloud_latency(plan.seed, place);
+        host.disk_latency = cloud_latency.unwrap_or(random.between(50, 500));
         // With `SlowDisk`, a leader would soon be deposed if every disk operation were slow. So on
         // most hosts, at most one disk operation between two reads of the clock takes virtual time.
         if plan.has(Feature::SlowDisk) && random.percent(70) {
@@ -114,6 +118,7 @@ impl HostState {
             open_errors: Default::default(),
             clock_error: 0,
             link_latency: LINK_LATENCY,
+            healthy_disk_latency: cloud_latency.unwrap_or(100),
             is_disk_limited: false,
             power_fails_at: None,
             turns_in_a_row: 0,

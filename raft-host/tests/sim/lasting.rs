@@ -10,6 +10,8 @@ use raftcore_host::engine::{Ask, CommandKind, Job, Request};
 use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, SECONDS, World, address_text};
 use raftcore_host::{Answer, ApplyError, At, ErrorKind, Event, Metrics, Options, StateMachine};
 
+use crate::disks::with_cloud_disks;
+
 const HOSTS: usize = 3;
 /// The time for one command.
 const COST: u64 = 10 * MILLIS;
@@ -46,7 +48,7 @@ struct Overload {
 impl Overload {
     /// Each host of `callers` makes a call after every `pause`.
     fn run(seed: u64, latency: u64, timeout: u64, callers: &[usize], pause: u64) -> Self {
-        let (world, counts) = (World::new(seed, HOSTS), Default::default());
+        let (world, counts) = (with_cloud_disks(seed, World::new(seed, HOSTS)), Default::default());
         let mut this =
             Self { world, latency, counts, calls: 0, succeeded: 0, unknown: 0, unready: 0 };
         for host in 0..HOSTS {
@@ -126,8 +128,11 @@ fn distant_hosts_refuse_the_excess_of_an_overload_and_stay_ready() {
     let cases = [(75, 2, &[1][..], 5), (1, 3, all, 14), (75, 5, all, 14), (150, 5, all, 14)];
     let count = if cfg!(debug_assertions) { 1 } else { cases.len() };
     for (latency, timeout, callers, pause) in cases.into_iter().take(count) {
-        let it = Overload::run(0, latency * MILLIS, timeout * SECONDS, callers, pause * MILLIS);
-        assert_eq!((it.unknown, it.unready), (0, 0), "{latency} ms, {callers:?}");
-        assert!(it.succeeded >= LOAD_TIME / COST * 9 / 10, "only {} succeeded", it.succeeded);
+        for seed in [0, 1] {
+            let it =
+                Overload::run(seed, latency * MILLIS, timeout * SECONDS, callers, pause * MILLIS);
+            assert_eq!((it.unknown, it.unready), (0, 0), "seed {seed}, {latency} ms, {callers:?}");
+            assert!(it.succeeded >= LOAD_TIME / COST * 9 / 10, "only {} succeeded", it.succeeded);
+        }
     }
 }

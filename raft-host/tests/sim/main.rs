@@ -12,7 +12,7 @@
 //! |---|---|
 //! | `simulator`, `host`, `machine` | the harness, and the program on each host |
 //! | `plan` | the features (kinds of fault and action) that a seed enables |
-//! | `conditions`, `faults` | delays, and faults of processes, disks and the network |
+//! | `conditions`, `disks`, `faults` | delays, and faults of processes, disks and the network |
 //! | `episodes` | lasting slowness, full disks and overload; what the group must do meanwhile |
 //! | `clients`, `operator` | client and admin actions; `operator/mod.rs` drives a simulation run |
 //! | `history`, `roster`, `progress`, `rest` | checks of results, members, progress, idle groups |
@@ -20,6 +20,7 @@
 //! | `crowd` | a separate run with many groups, whose snapshots wait in queues |
 //! | `harm`, `latency` | a separate run in which nobody is unwell, and nothing may go wrong |
 //! | `drain` | a separate run with a state that grows and shrinks on limited disks |
+//! | `promises` | a separate run that compares all replies with the disk, and cuts the power |
 //! | `lasting` | a separate test of a lasting overload between distant hosts |
 //! | `failover` | separate tests of killed leaders, and of leaders whose connections close |
 //! | `exemptions` | every case in which a check is skipped, widened or forgiven, and why |
@@ -32,7 +33,7 @@
 //! | `HOST_SIM_OPERATOR=all` | The default: each seed enables some of the features in `plan`. |
 //! | `HOST_SIM_OPERATOR=all,-clock` | Like `all`, but never enables the feature `clock`. |
 //! | `HOST_SIM_OPERATOR=wipe,remove` | Each seed enables exactly these; `none` enables none. |
-//! | `HOST_SIM_OPERATOR=harm` | Runs only the module `harm`; the same goes for `drain`. |
+//! | `HOST_SIM_OPERATOR=harm` | Runs only the module `harm`; likewise `drain` and `promises`. |
 //! | `HOST_SIM_KEEP_GOING=1` | Continues after a failed seed, and prints a summary by kind. |
 //! | `HOST_SIM_IGNORE=progress,time` | Skips the checks of these kinds, where a run can continue. |
 //! | `HOST_SIM_STRICT=full-stop` | Does not forgive these known faults: see `exemptions`. |
@@ -41,6 +42,7 @@
 mod clients;
 mod conditions;
 mod crowd;
+mod disks;
 mod drain;
 mod episodes;
 mod exemptions;
@@ -57,6 +59,7 @@ mod machine;
 mod operator;
 mod plan;
 mod progress;
+mod promises;
 mod rest;
 mod roster;
 mod simulator;
@@ -70,6 +73,7 @@ use drain::Drain;
 use failure::Failure;
 use harm::Harm;
 use plan::{Feature, Plan};
+use promises::Promises;
 use simulator::Simulator;
 
 fn number(name: &str) -> Option<u64> {
@@ -107,6 +111,15 @@ fn run(seed: u64, selection: &str) -> (u64, Result<u64, Failure>) {
         let result = failure::catch(|| drain.run());
         other_events += drain.events;
         if result.is_err() || selection == "drain" {
+            return (other_events, result.map(|()| 0));
+        }
+    }
+    if plan.has(Feature::Promises) {
+        plan.features.retain(|feature| *feature != Feature::Promises);
+        let mut promises = Promises::new(seed, trace_level);
+        let result = failure::catch(|| promises.run());
+        other_events += promises.events;
+        if result.is_err() || selection == "promises" {
             return (other_events, result.map(|()| 0));
         }
     }

@@ -142,6 +142,8 @@ features! {
     Harm = ("harm", 50),
     /// A separate run with a state that grows and shrinks comes first: see the module `drain`.
     Drain = ("drain", 25),
+    /// A separate run with power cuts during syncs comes first: see the module `promises`.
+    Promises = ("promises", 25),
 }
 
 /// The features from this position on are drawn from a generator of their own. Add a new feature at
@@ -151,6 +153,7 @@ const FIRST_DRAWN_APART: usize = Feature::LargeVolume as usize;
 /// The settings of one simulation run. Times are in microseconds.
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
+    pub(crate) seed: u64,
     pub(crate) features: Vec<Feature>,
     /// The number of initial members. The first `founders` hosts bootstrap the groups, and the
     /// other hosts join later.
@@ -177,6 +180,7 @@ impl Plan {
         let mut random = Random::new(!seed);
         let thinning = random.pick(&[1, 1, 2, 4]);
         let mut plan = Self {
+            seed,
             features: Vec::new(),
             founders: 3,
             timeout: 500 * MILLIS,

@@ -202,6 +202,10 @@ impl Harness for Simulator {
         }
     }
 
+    fn on_sync_begun(&mut self, host: usize, _due: u64) {
+        self.hasten_power_failure(host);
+    }
+
     fn after_turn(&mut self, host: usize) {
         self.world.hosts[host].engine().inspect(|engine| engine.check_invariants());
         self.check_spinning(host);

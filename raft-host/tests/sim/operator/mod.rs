@@ -283,6 +283,7 @@ impl Simulator {
             | Feature::ManyGroups
             | Feature::Harm
             | Feature::Drain
+            | Feature::Promises
             | Feature::SlowLinks
             | Feature::BigSnapshots
             | Feature::ClusterNames
