@@ -395,4 +395,10 @@ MISTAKES = [
      "self.note_sync(took.max(env.now() + self.context.tick() - sync.deadline), env.now());"),
     ("a leader goes on while its disk hangs", "syncs::the_engine_waits", "host/syncs.rs",
      "env.now() + tick", "env.now() + tick * 30"),
+    ("a state machine is late for unsynced entries", "syncs::a_state_machine_is_not_late",
+     "group/running/backlog.rs", "= self.synced_commit();", "= self.commit();"),
+    ("each read repeats a probe's entries during a sync", "syncs::reads_do_not_multiply",
+     "group/running/receive.rs", "context.disk.request_sync();", ""),
+    ("a sealed batch keeps a large entry from being admitted", "syncs::followers_with_little",
+     "disk.rs", "self.space.admitted = 0;", ""),
 ]

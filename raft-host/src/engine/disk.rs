@@ -47,8 +47,6 @@ pub(crate) struct BackgroundSync {
     pub(crate) job: SyncJob,
     /// From this time on, the engine waits for the sync.
     pub(crate) deadline: Duration,
-    /// The part of `Space::admitted` that the sync writes.
-    pub(crate) admitted: u64,
 }
 
 /// How long the last two syncs took, and when the last one ended.
@@ -249,8 +247,8 @@ impl Disk {
     pub(crate) fn seal(&mut self, deadline: Duration) -> Option<SyncJob> {
         self.raise_epoch().ok()?;
         let job = SyncJob::seal(&self.folder)?;
-        let admitted = self.space.admitted;
-        self.background = Some(BackgroundSync { job: job.clone(), deadline, admitted });
+        self.space.admitted = 0;
+        self.background = Some(BackgroundSync { job: job.clone(), deadline });
         self.is_sync_requested = false;
         Some(job)
     }

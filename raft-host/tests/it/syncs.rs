@@ -207,3 +207,69 @@ fn closing_a_group_completes_the_command_that_is_being_synced() {
     engines.wait(close).unwrap();
     engines.wait(write).unwrap();
 }
+
+#[test]
+fn closing_a_group_fails_if_the_running_sync_does() {
+    let mut engines = with_slow_disks(1, &[1], |_| {});
+    engines.propose(1, "b");
+    let disk = &engines.disks[&1];
+    disk.fail_sync_at(disk.operations() + 1, std::io::ErrorKind::Other);
+    let close = engines.operate(1, OperationKind::Close { deletes: false });
+    assert_eq!(engines.wait(close).unwrap_err().kind, ErrorKind::CannotContinue);
+}
+
+#[test]
+fn reads_do_not_multiply_the_entries_for_a_follower_that_returns() {
+    const BYTES: usize = 10_000;
+    let mut engines = with_slow_disks(3, &[3], |_| {});
+    engines.part([1, 3]);
+    engines.write(1, &"x".repeat(BYTES));
+    let before = engines.bytes_sent;
+    engines.parted.clear();
+    engines.run_until(|it| it.bytes_sent > before + BYTES);
+    (0..10).for_each(|_| drop(engines.commands(1)));
+    assert!(engines.bytes_sent < before + 3 * BYTES, "{} bytes", engines.bytes_sent - before);
+}
+
+#[test]
+fn followers_with_little_space_take_a_large_entry_beside_a_busy_group() {
+    for (free, bytes) in [(600_000, 450_000), (1_200_000, 900_000)] {
+        let mut engines = with_slow_disks(3, &[2, 3], |_| {});
+        for disk in [&engines.disks[&2], &engines.disks[&3]] {
+            disk.set_capacity(Some(disk.used() + free));
+        }
+        engines.run(3 * TICK);
+        engines.propose(1, "b");
+        let large = engines.ask_in(2, 1, Ask::Propose(CommandKind::Plain, vec![b'x'; bytes]));
+        assert!(write_until(&mut engines, |it| it.answer(large).is_some()) <= 3 * SYNC);
+        engines.wait(large).unwrap();
+    }
+}
+
+#[test]
+fn syncs_block_on_a_disk_that_is_tight_or_takes_a_tick() {
+    let mut engines = with_slow_disks(2, &[2], |_| {});
+    let disk = &engines.disks[&2];
+    disk.set_capacity(Some(disk.used() + 600_000));
+    engines.run(3 * TICK);
+    outside(&mut engines, 1).sync_time = Some(TICK);
+    engines.write(1, "b");
+    let write = engines.propose(1, "c");
+    assert_eq!(time_to_succeed(&mut engines, write), Duration::ZERO);
+}
+
+#[test]
+fn a_state_machine_is_not_late_for_entries_that_wait_for_a_sync() {
+    let mut engines = with_slow_disks(3, &[], |_| {});
+    outside(&mut engines, 2).sync_time = Some(TICK * 9 / 10);
+    let mut timeouts = 0;
+    for _ in 0..10 {
+        let write = engines.propose_within(TICK / 2, 2, "b", 1)[0];
+        write_until(&mut engines, |it| it.answer(write).is_some());
+        if let Err(error) = engines.wait(write) {
+            assert!(!error.reason.contains("state machine"), "{error}");
+            timeouts += 1;
+        }
+    }
+    assert!(timeouts > 0);
+}

@@ -113,6 +113,7 @@ impl Engine {
             OperationKind::Open { machine, members } => self.open_group(call, machine, members),
             OperationKind::Close { deletes } => {
                 self.finish_background_sync(env);
+                self.check_running()?;
                 self.cancel_transfers(call.group, env);
                 self.close_group(call, deletes)
             }

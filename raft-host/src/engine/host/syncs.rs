@@ -28,10 +28,13 @@ impl Engine {
     fn begin_background_sync(&mut self, env: &mut dyn Environment) -> bool {
         let tick = self.context.tick();
         let Context { disk, pages, is_closing, .. } = &mut self.context;
-        let must_block = disk.must_block() || *is_closing || self.stopped.is_some();
-        // The engine would have to wait for a sync of a tick anyway.
-        let may_begin = disk.needs_sync() && !must_block && disk.sync_times.last < tick;
-        if !may_begin || !env.takes_sync(disk.sync_times.usual()) {
+        if !disk.needs_sync() || disk.must_block() || *is_closing || self.stopped.is_some() {
+            return false;
+        }
+        // The engine would have to wait for a sync of a tick anyway. A tight disk must know what
+        // one sync has left before it admits entries for the next.
+        let is_unwell = disk.sync_times.last >= tick || disk.space.is_tight();
+        if is_unwell || !env.takes_sync(disk.sync_times.usual()) {
             return false;
         }
         disk.folder.set_lent_bytes(pages.bytes());
@@ -52,7 +55,6 @@ impl Engine {
         disk.space.on_sync(&disk.folder);
         match outcome {
             Ok(took) => {
-                disk.space.admitted -= sync.admitted;
                 self.note_sync(took, env.now());
                 self.each_active(Running::on_background_synced);
                 self.context.peers.flush(env);

@@ -24,7 +24,7 @@ pub(crate) struct Space {
     /// for votes, and for the records that the log must write before it can free disk space.
     for_records: u64,
     segment_bytes: u64,
-    /// The size of the entries that were admitted since the last sync.
+    /// The size of the entries that were admitted since the last sync began.
     pub(crate) admitted: u64,
     /// The expected size of the snapshots that are being saved or received.
     claimed: u64,
@@ -138,7 +138,11 @@ impl Space {
     /// Called after a snapshot or a compaction has made part of the log unnecessary. If space is
     /// tight, the host then frees as much as it can without delay.
     pub(crate) const fn on_freed(&mut self) {
-        self.is_survey_due |= self.is_short || self.limits.free < self.limits.ample;
+        self.is_survey_due |= self.is_tight();
+    }
+
+    pub(crate) const fn is_tight(&self) -> bool {
+        self.is_short || self.limits.free < self.limits.ample
     }
 
     pub(crate) const fn is_survey_due(&self) -> bool {

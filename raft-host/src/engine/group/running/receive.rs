@@ -190,7 +190,17 @@ impl Running {
         }
         self.rest.on_message(from, &message.body, self.node.soft_state(), context);
         match &message.body {
-            Body::Append(append) => self.health.on_leader_commit(append.commit),
+            Body::Append(append) => {
+                self.health.on_leader_commit(append.commit);
+                // A leader that probes this log repeats its entries after each heartbeat response,
+                // so for each round of reads. Block until they can be acknowledged.
+                if context.disk.background.is_some()
+                    && !append.entries.is_empty()
+                    && append.prev.index < self.last_index()
+                {
+                    context.disk.request_sync();
+                }
+            }
             Body::Heartbeat(heartbeat) => {
                 self.health.on_leader_commit(heartbeat.commit);
                 self.health.from_leader = std::mem::take(&mut self.health.for_next_heartbeat);
