@@ -31,10 +31,11 @@ HOST = (
 acknowledged when a quorum has synced it, and a read is linearizable. The leader's process makes the
 calls. All contenders in Go have GOMAXPROCS {gomaxprocs}.
 
-There are two ways to have 256 calls "in flight". The floor, raftcore in Rust and libraft start each
-call from the callback of another, which costs least. In C, Go and Python, 256 callers block: they
-are threads, goroutines and asyncio tasks. In a row "asynchronous", one goroutine waits for its
-oldest call, and then starts another.
+There are two ways to have 256 calls "in flight". The floor, raftcore in Rust, libraft and the row
+"with callbacks" start each call from the callback of another, which costs least. Otherwise 256
+callers block: they are threads in C, goroutines in Go and asyncio tasks in Python. In a row
+"asynchronous", one goroutine waits for its oldest call, and then starts another. The table of four
+writers has only the contenders with threads or goroutines.
 
 raftcore packs the commands that wait into one entry, and has its default options. The peers make an
 entry of each command, and have the best settings and calls that we found. A row "with a batcher"
@@ -52,6 +53,7 @@ HOST_CONTENDERS = {
     "floor": "no Raft, only what every replicated log must do (`benches/host/floor.c`)",
     "raftcore": "the host in Rust, with callbacks",
     "raftcore-c": "the host in C, with threads that block",
+    "raftcore-c, with callbacks": "`raftcore_group_propose_async` and `raftcore_group_read_async`",
     "raftcore-go": "the host in Go, with goroutines that block",
     "raftcore-go, asynchronous": "`ProposeAsync` and `ReadAsync`",
     "raftcore-python": "the host in Python, with tasks that wait; a single writer blocks",

@@ -18,6 +18,7 @@ OF_HOST = [
     (LARGE, "p99", "raftcore", "floor"),
     (LARGE, "rate", "raftcore", "floor"),
     (SMALL, "rate", "raftcore-c", "raftcore"),
+    (SMALL, "rate", "raftcore-c, with callbacks", "libraft"),
     (SMALL, "rate", "raftcore-go", "raftcore"),
     (SMALL, "rate", "raftcore-go, asynchronous", "raftcore"),
     (READS, "rate", "raftcore-go", "raftcore"),

@@ -85,6 +85,7 @@ def whole_run() -> record.Run:
         "raftcore-go": 1000,
         "raftcore-go, asynchronous": 2000,
         "raftcore-c": 500,
+        "raftcore-c, with callbacks": 900,
         "libraft": 600,
         "libraft-0.22": 60,
         "hashicorp": 2500,

@@ -1,10 +1,11 @@
-// A replicated counter on raftcore's C library, with callers that block:
-// `raftcore-c ID FOLDER PORT`. Each caller is a thread. The program reads commands from standard
-// input, as examples/host/load.rs does: `leader`, `write FLIGHT BYTES SECONDS`,
-// `read FLIGHT SECONDS` and `fill 1`.
+// A replicated counter on raftcore's C library: `raftcore-c ID FOLDER PORT`. The program reads
+// commands from standard input, as examples/host/load.rs does: `leader`, `fill 1`,
+// `write FLIGHT BYTES SECONDS` and `read FLIGHT SECONDS`. In the last two, each caller is a thread
+// that blocks. In their forms `async` and `async-read`, the callback of a call starts the next.
 #define _GNU_SOURCE
 #include <pthread.h>
 #include <raftcore_host.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -17,14 +18,19 @@
 
 enum { MEMBERS = 3, MAX_BYTES = 65536 };
 enum phase { WARMING_UP, COUNTING, ENDING };
+enum form { BLOCKING, CALLBACKS };
 
 struct caller {
-    pthread_t thread;
-    size_t bytes;   // the size of a command, or 0 for reads
-    uint32_t *took; // the latencies in microseconds
+    enum form form;
+    pthread_t thread; // only if the caller blocks
+    sem_t ended;      // only with callbacks: posted after the last answer
+    double began;     // only with callbacks: the start of the current call
+    size_t bytes;     // the size of a command, or 0 for reads
+    uint32_t *took;   // the latencies in microseconds
     size_t counted, capacity, fails;
 };
 
+static const char command[MAX_BYTES];
 static raftcore_group *group;
 static _Atomic enum phase phase;
 
@@ -42,7 +48,6 @@ static double now(void) {
 
 // Writes a command of `bytes` bytes, or reads if `bytes` is 0. Returns whether the call succeeded.
 static bool call(size_t bytes) {
-    static const char command[MAX_BYTES];
     raftcore_buffer answer = RAFTCORE_BUFFER_INIT;
     raftcore_status status = bytes ? raftcore_group_propose(group, command, bytes, 0, &answer, NULL)
                                    : raftcore_group_read(group, NULL, 0, 0, &answer, NULL);
@@ -73,6 +78,49 @@ static void *keep_calling(void *argument) {
     return NULL;
 }
 
+static void on_answer(void *argument, const raftcore_answer *answer);
+
+static void start_call(struct caller *caller) {
+    size_t bytes = caller->bytes;
+    caller->began = now();
+    raftcore_status status =
+        bytes ? raftcore_group_propose_async(group, command, bytes, 0, on_answer, caller, NULL)
+              : raftcore_group_read_async(group, NULL, 0, 0, on_answer, caller, NULL);
+    check(status == RAFTCORE_OK, "a call was refused");
+}
+
+static void on_answer(void *argument, const raftcore_answer *answer) {
+    struct caller *caller = argument;
+    if (answer->status != RAFTCORE_OK) {
+        fprintf(stderr, "a call failed with status %d\n", (int)answer->status);
+        caller->fails++;
+    }
+    if (caller->fails > 0 || phase == ENDING) {
+        sem_post(&caller->ended);
+        return;
+    }
+    if (phase == COUNTING) record(caller, (now() - caller->began) * 1e6);
+    start_call(caller);
+}
+
+static void start_caller(struct caller *caller) {
+    if (caller->form == BLOCKING) {
+        check(pthread_create(&caller->thread, NULL, keep_calling, caller) == 0, "no thread");
+    } else {
+        sem_init(&caller->ended, 0, 0);
+        start_call(caller);
+    }
+}
+
+static void join_caller(struct caller *caller) {
+    if (caller->form == BLOCKING) {
+        pthread_join(caller->thread, NULL);
+    } else {
+        check(sem_wait(&caller->ended) == 0, "the wait for a caller was interrupted");
+        sem_destroy(&caller->ended);
+    }
+}
+
 static int compare(const void *a, const void *b) {
     uint32_t left = *(const uint32_t *)a, right = *(const uint32_t *)b;
     return (left > right) - (left < right);
@@ -82,7 +130,7 @@ static int compare(const void *a, const void *b) {
 static void report(struct caller *callers, unsigned flight, double seconds) {
     struct caller all = {0};
     for (struct caller *caller = callers; caller < callers + flight; caller++) {
-        pthread_join(caller->thread, NULL);
+        join_caller(caller);
         for (size_t i = 0; i < caller->counted; i++) record(&all, caller->took[i]);
         all.fails += caller->fails;
         free(caller->took);
@@ -95,14 +143,14 @@ static void report(struct caller *callers, unsigned flight, double seconds) {
 }
 
 // Measures `flight` callers for `seconds`, after a warm-up of half that time.
-static void measure(unsigned flight, size_t bytes, double seconds) {
+static void measure(enum form form, unsigned flight, size_t bytes, double seconds) {
     struct caller *callers = calloc(flight, sizeof *callers);
     check(callers != NULL, "no memory");
     check(bytes <= MAX_BYTES, "the commands are too large");
     phase = WARMING_UP;
     for (struct caller *caller = callers; caller < callers + flight; caller++) {
-        caller->bytes = bytes;
-        check(pthread_create(&caller->thread, NULL, keep_calling, caller) == 0, "no thread");
+        *caller = (struct caller){.form = form, .bytes = bytes};
+        start_caller(caller);
     }
     usleep(seconds / 2 * 1e6);
     puts("@{\"begin\": true}");
@@ -162,9 +210,13 @@ int main(int argc, char **argv) {
         if (strcmp(line, "leader\n") == 0)
             puts(leads() ? "@true" : "@false");
         else if (sscanf(line, "write %u %zu %lf", &flight, &bytes, &seconds) == 3 && bytes > 0)
-            measure(flight, bytes, seconds);
+            measure(BLOCKING, flight, bytes, seconds);
         else if (sscanf(line, "read %u %lf", &flight, &seconds) == 2)
-            measure(flight, 0, seconds);
+            measure(BLOCKING, flight, 0, seconds);
+        else if (sscanf(line, "async %u %zu %lf", &flight, &bytes, &seconds) == 3 && bytes > 0)
+            measure(CALLBACKS, flight, bytes, seconds);
+        else if (sscanf(line, "async-read %u %lf", &flight, &seconds) == 2)
+            measure(CALLBACKS, flight, 0, seconds);
         else if (strcmp(line, "fill 1\n") == 0)
             printf("@{\"fails\": %d}\n", !call(16));
         else

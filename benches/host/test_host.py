@@ -104,6 +104,16 @@ class Figures(unittest.TestCase):
         self.assertNotIn("packed 256 16", orders_of("raftcore-go", "write 256 16").values())
         self.assertEqual(orders_of("libraft-0.22", "read 256"), {})
 
+    def test_c_is_measured_with_blocking_calls_and_with_callbacks(self) -> None:
+        for order, other in (("write 1 16", "async 1 16"), ("read 256", "async-read 256")):
+            expected = {"raftcore-c": order, "raftcore-c, with callbacks": other}
+            self.assertEqual(orders_of("raftcore-c", order), expected)
+
+    def test_four_writers_are_measured_only_where_they_block(self) -> None:
+        for name in ("raftcore-c", "dragonboat"):
+            self.assertEqual(orders_of(name, "write 4 16"), {name: "write 4 16"})
+        self.assertEqual(orders_of("libraft", "write 4 16"), {})
+
     def test_nine_of_ten_failovers_are_within_the_second_slowest(self) -> None:
         found = failover.summarise([{"seconds": n, "fails": n == 3} for n in range(10, 0, -1)])
         self.assertEqual((found["failover"], found["failover p90"], found["fails"]), (5.5, 9, 1))

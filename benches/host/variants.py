@@ -1,6 +1,8 @@
 """The rows of a contender in a workload of `benches/host/run`: one for each way to call it."""
 
 PEERS_IN_GO = ("dragonboat", "hashicorp")
+BLOCKING = ("raftcore-c", "raftcore-go", *PEERS_IN_GO)
+"""The contenders whose callers are threads or goroutines that block."""
 
 
 def orders_of(name: str, order: str) -> dict[str, str]:
@@ -10,9 +12,13 @@ def orders_of(name: str, order: str) -> dict[str, str]:
     if kind == "read" and name.startswith("libraft"):
         return {}  # libraft has no reads
     orders = {name: order}
+    if flight == "4":
+        return orders if name in BLOCKING else {}
+    asynchronous = order.replace(kind, "async" if kind == "write" else "async-read")
+    if name == "raftcore-c":
+        orders[f"{name}, with callbacks"] = asynchronous
     if flight != "1" and name in ("raftcore-go", *PEERS_IN_GO):
-        word = "async" if kind == "write" else "async-read"
-        orders[f"{name}, asynchronous"] = order.replace(kind, word)
+        orders[f"{name}, asynchronous"] = asynchronous
     if flight != "1" and name in PEERS_IN_GO and kind == "write":
         orders[f"{name}, with a batcher"] = order.replace(kind, "packed")
     return orders
