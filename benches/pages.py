@@ -7,6 +7,8 @@ from typing import NamedTuple
 
 import report
 from contenders import CONTENDERS
+from host.builds import RELEASE
+from host.loads import RANDOM, WAITING
 from record import Run
 from tables import grid, medians, number, table
 from workloads import WORKLOADS
@@ -94,16 +96,30 @@ HOST_SECTIONS = {
         [rests](../docs/src/host-groups.md#rest), and sends no heartbeats. The peers still send
         theirs: dragonboat's `Quiesce` is off by default.""",
     ),
-    "reads on a slow disk": (
-        "Reads during writes on a disk whose syncs take 10 ms",
-        """The leader's process has one writer, and starts a read every 2 ms without waiting for
-        earlier ones: {rounds} rounds of {seconds:g} s. The first two columns are the reads. A local
-        read asks no other member; dragonboat's is `StaleRead`. hashicorp/raft has no call for one,
-        and libraft has no reads. raftcore's thread that answers reads also waits for the sync.
+    RANDOM[10]: (
+        "Random calls on a disk whose syncs take 10 ms",
+        """One process starts {write_rate:,} writes of 16 bytes and {read_rate:,} reads a second,
+        at random times (a seeded Poisson process). No call waits for an earlier one, and a latency
+        counts from the start of the call. Rust uses callbacks, and Go a goroutine for each call.
+        The contenders take turns: {rounds} rounds of {seconds:g} s, each after a warm-up of a fifth
+        of that time. The CPU time includes the load's own timer.
+
+        Unless a row says otherwise, the process is the leader's and the reads are linearizable. The
+        idle group is a second group with the same leader, and gets no writes. A local read asks no
+        other member; dragonboat's is `StaleRead`. hashicorp/raft has no call for one, and its other
+        reads only check who leads. libraft has no reads.
 
         The disk is simulated alike for all: a seccomp filter holds each `fsync`, `fdatasync` and
-        write with `RWF_DSYNC` for {sync_ms} ms, and then the real call runs
-        (`benches/host/slow_syncs.c`). The run fails if any write takes less than {sync_ms} ms.""",
+        write with `RWF_DSYNC` for 10 ms, and then the real call runs
+        (`benches/host/slow_syncs.c`). The run fails if a write takes less than the delay.""",
+    ),
+    RANDOM[1]: ("Random calls on a disk whose syncs take 1 ms", "The same, with a delay of 1 ms."),
+    RANDOM[0]: ("Random calls without a delay", "The same, on the machine's disk as it is."),
+    WAITING: (
+        "Callers that wait, on the same disks",
+        """Each caller in the leader's process starts a call when its last one is answered. Blocking
+        writers are threads in Rust, and the other callers use callbacks. On a disk with a delay, a
+        round is half as long as above.""",
     ),
 }
 
@@ -314,7 +330,9 @@ def of_contenders(
 def of_sections(sections: dict[str, tuple[str, str]], results: dict) -> Iterator[str]:
     for key, (title, method) in sections.items():
         yield from (f"## {title}", prose(method, **results["settings"]))
-        yield table(results["tables"][key])
+        # The last release's rows on the slow disk serve only the ratios of summary.py.
+        lines = results["tables"][key]
+        yield table({label: lines[label] for label in lines if not label.startswith(RELEASE)})
 
 
 def of_groups(results: dict, has_dragonboat: bool) -> Iterator[str]:

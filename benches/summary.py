@@ -6,6 +6,7 @@ from itertools import zip_longest
 
 import report
 from host.builds import RELEASE
+from host.loads import beside_release
 from record import Run
 from tables import grid, number, ratios, with_range
 from workloads import WORKLOADS
@@ -82,6 +83,7 @@ def text(run: Run) -> str:
         *of_go(results["core"]["rows"]),
         *of_host(results["host"]["tables"]),
         *of_release(results["host"]["tables"]),
+        *beside_release(results["host"]["tables"], RELEASE),
         *of_groups(results["groups"]),
     ]
     return (

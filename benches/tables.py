@@ -12,11 +12,15 @@ Rounds = list[Figures]
 
 COLUMNS = {
     "rate": "calls/s",
+    "write_rate": "of them writes/s",
     "cpu": "CPU a call, us",
     "workers": "kernel workers, us",
     "p50": "median, ms",
     "p99": "99 %, ms",
-    "write_p50": "a write meanwhile: median, ms",
+    "read_p50": "read: median, ms",
+    "read_p99": "read: 99 %, ms",
+    "write_p50": "write: median, ms",
+    "write_p99": "write: 99 %, ms",
     "failover": "median, s",
     "failover p90": "nine of ten within, s",
     "failover min": "fastest, s",
@@ -45,6 +49,7 @@ COLUMNS = {
     "peak_mb": "peak memory, MB",
 }
 SHOWN_WITH_RANGE = {"rate", "p99", "p50 of lone", "rate of lone", "p50_us", "ratio"}
+SHOWN_WITH_RANGE |= {"read_p99", "write_p99"}
 HIDDEN_IF_ZERO = {"fails", "awake", "workers"}
 
 

@@ -15,6 +15,7 @@ import pages
 import publish
 import record
 import summary
+from host import loads
 from host.builds import NEW_LIBRAFT, RELEASE
 from workloads import WORKLOADS
 
@@ -42,7 +43,8 @@ SETTINGS = dict.fromkeys(
         "openings",
         "kills",
         "idle_seconds",
-        "sync_ms",
+        "write_rate",
+        "read_rate",
     ],
     5,
 ) | {"groups": 10_000}
@@ -77,6 +79,18 @@ def of_workloads(names: list[str]) -> dict:
     return {"settings": {name: {"rounds": 1, "arguments": ""} for name in names}, "rows": rows}
 
 
+def of_slow_disk(release: str) -> dict:
+    ours = {"read_p50": 0.2, "read_p99": 3, "write_p50": 17, "write_p99": 23}
+    ours |= {"rate": 60, "write_rate": 6, "cpu": 9}
+    factors = {"raftcore": 1, release: 4, "raftcore-go": 2, "dragonboat": 5, "hashicorp": 3}
+    tables: dict = {load.table: {} for load in loads.LOADS}
+    for load in loads.LOADS:
+        for name in ("raftcore", release, *load.others):
+            figures = {key: value * factors[name] for key, value in ours.items()}
+            tables[load.table][load.label(name)] = [figures]
+    return tables
+
+
 def whole_run() -> record.Run:
     rates = {
         "floor": 8000,
@@ -99,7 +113,7 @@ def whole_run() -> record.Run:
     host_tables = dict.fromkeys(calls, host) | {
         "failover under writes": kills,
         "failover at rest": kills,
-        "reads on a slow disk": {"raftcore, local": [{"p50": 7, "write_p50": 11}]},
+        **of_slow_disk(RELEASE),
     }
     group = [{"rate": 777, "rate of lone": 0.2, "rest cpu": 0.5, "rested": 7, "awake": 0}]
     groups = {"raftcore, 1,000 groups": group, "raftcore, 100,000 groups": group}
@@ -249,8 +263,17 @@ class Pages(unittest.TestCase):
             f"1 KiB: rate of raftcore / {RELEASE} | 0.8 |",
             f"failover at rest: failover of raftcore / {RELEASE} | 0.08 |",
             "rate of raftcore-go / raftcore | 0.25 |",
+            f"syncs of 1 ms, on a follower: read_p50 of raftcore / {RELEASE} | 0.25",
         ):
             self.assertIn(line, text)
+
+    def test_goals_are_printed_only_beside_the_release_to_which_they_refer(self) -> None:
+        def texts(release: str) -> set[str]:
+            return {text for _, text in loads.beside_release(of_slow_disk(release), release)}
+
+        goals = {"0.25; goal at most 0.1", "0.25; goal at most 0.85", "0.25; goal at least 0.95"}
+        self.assertLessEqual(goals, texts(loads.GOALS_BESIDE))
+        self.assertEqual(texts("9.0.0"), {"0.25"})
 
 
 if __name__ == "__main__":

@@ -17,6 +17,7 @@ import releases  # noqa: E402
 BUILT = ROOT / "target" / "host-bench"
 RELEASE = list(releases.RELEASES)[-1]
 """The last release, with which the current host is compared."""
+RELEASE_GROUPS = f"{RELEASE}-groups"
 SLOW_SYNCS = BUILT / "slow-syncs"
 PREFIX = BUILT / "prefix"
 DEBIAN = BUILT / "debian"
@@ -37,6 +38,7 @@ PROGRAMS: dict[str, list[Path | str]] = {
     "hashicorp": [BUILT / "hashicorp"],
     "raftcore-groups": [BUILT / "groups"],
     RELEASE: [BUILT / RELEASE],
+    RELEASE_GROUPS: [BUILT / RELEASE_GROUPS],
 }
 
 
@@ -48,6 +50,8 @@ def build(names: Collection[str]) -> None:
     BUILT.mkdir(parents=True, exist_ok=True)
     if RELEASE in names:
         build_example(releases.sources(RELEASE), "load", RELEASE)
+    if RELEASE_GROUPS in names:
+        build_groups_on_release()
     if "raftcore" in names:
         build_example(ROOT, "load", "load")
     if "raftcore-groups" in names:
@@ -80,6 +84,19 @@ def build_example(tree: Path, example: str, name: str) -> None:
     options = ["--release", "--locked", "--quiet", "--workspace", "--target-dir", target]
     call("cargo", "build", *options, "--example", example, cwd=tree)
     shutil.copy(target / "release" / "examples" / example, BUILT / name)
+
+
+def build_groups_on_release() -> None:
+    """Builds this tree's groups.rs on the last release, so that both get the same load. The file
+    becomes a further example in a copy of the release's sources."""
+    tree = BUILT / "release"
+    shutil.rmtree(tree, ignore_errors=True)
+    # The copies keep their modification times, so cargo compiles only what has changed.
+    shutil.copytree(releases.sources(RELEASE), tree, symlinks=True)
+    examples = tree / "raft-host" / "examples"
+    examples.mkdir(exist_ok=True)
+    shutil.copy2(HERE / "groups.rs", examples / "current_groups.rs")
+    build_example(tree, "current_groups", RELEASE_GROUPS)
 
 
 def build_for_c() -> None:

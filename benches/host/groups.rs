@@ -1,5 +1,6 @@
 //! A host with many groups. The benchmark `benches/host/groups` starts three of these processes,
-//! each as `groups ID FOLDER PORT`. Host N listens at PORT + N.
+//! each as `groups ID FOLDER PORT`. Host N listens at PORT + N. The slow disk's benchmark also
+//! builds this file on the last release, so it can use only that release's API.
 //!
 //! The program reads these commands from standard input, and responds in the format of
 //! `examples/host/load.rs`:
@@ -14,14 +15,18 @@
 //! | `spread FLIGHT BYTES SECONDS` | writes to the groups that it leads, each in turn |
 //! | `read FLIGHT SECONDS`, `local FLIGHT SECONDS` | reads group 1, with or without a quorum |
 //! | `beside KIND SECONDS` | writes to group 1; stalls group 2 in `apply`, `read` or `callback` |
-//! | `mixed KIND SECONDS` | times reads of group 1, `local` or `read`, while one thread writes |
+//! | `blocking THREADS BYTES SECONDS` | writes to group 1 from threads that block |
+//! | `both FLIGHT BYTES SECONDS` | keeps FLIGHT writes and FLIGHT reads of group 1 in flight |
+//! | `random KIND WRITES READS SEED SECONDS` | starts so many calls a second, at random times |
 //! | `syncs` | says how often the log was synced |
+//!
+//! `random` writes to group 1. Its reads are of group 1 (`read`, `local`) or of group 2 (`idle`).
 
 use std::error::Error;
 use std::io::{self, BufRead, Read, Write};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::mpsc::{Sender, channel};
+use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
@@ -32,7 +37,7 @@ use raftcore_host::{
 /// The prefix of a command or query that makes the state machine sleep. The number of seconds
 /// follows the prefix.
 const SLOW: &str = "sleep ";
-/// The interval between the timed calls of the functions `beside` and `mixed`.
+/// The interval between the timed calls of the function `beside`.
 const PACE: Duration = Duration::from_millis(2);
 
 struct Counter(u64);
@@ -77,6 +82,36 @@ struct Load {
 
 type Outcome = Result<Vec<Duration>, raftcore_host::Error>;
 
+impl Load {
+    fn new(groups: Vec<Group>, bytes: Option<usize>) -> (Arc<Self>, Receiver<Outcome>) {
+        let (done, outcomes) = channel();
+        let load = Self { groups, bytes, is_counting: false.into(), has_ended: false.into(), done };
+        (Arc::new(load), outcomes)
+    }
+
+    fn start_callers(self: &Arc<Self>, flight: usize) {
+        for caller in 0..flight {
+            let position = caller * self.groups.len() / flight;
+            Caller { load: Arc::clone(self), position, took: Vec::new() }.call(self);
+        }
+    }
+
+    /// Makes blocking writes to the first group until the measurement ends.
+    fn keep_writing(&self, bytes: usize) -> Outcome {
+        let mut took = Vec::new();
+        loop {
+            let began = Instant::now();
+            self.groups[0].propose(vec![7; bytes])?;
+            if self.has_ended.load(Relaxed) {
+                return Ok(took);
+            }
+            if self.is_counting.load(Relaxed) {
+                took.push(began.elapsed());
+            }
+        }
+    }
+}
+
 /// Makes a chain of writes or reads. The callback of each call starts the next call, on the next
 /// group.
 struct Caller {
@@ -108,23 +143,44 @@ impl Caller {
     }
 }
 
-/// Keeps `flight` calls in flight. Warms up for half of `time`, and then measures the calls for
-/// `time`.
-fn measure(groups: Vec<Group>, flight: usize, bytes: Option<usize>, time: Duration) {
-    let (done, outcomes) = channel();
-    let load =
-        Arc::new(Load { groups, bytes, is_counting: false.into(), has_ended: false.into(), done });
-    for caller in 0..flight {
-        let position = caller * load.groups.len() / flight;
-        Caller { load: Arc::clone(&load), position, took: Vec::new() }.call(&load);
-    }
+/// Lets running loads warm up for half of `time`, count their calls for `time`, and end. Returns
+/// for how long they have counted.
+fn count_calls(loads: &[&Load], time: Duration) -> Duration {
     sleep(time / 2);
     say(r#"{"begin": true}"#);
     let began = Instant::now();
-    load.is_counting.store(true, Relaxed);
+    loads.iter().for_each(|load| load.is_counting.store(true, Relaxed));
     sleep(time);
-    load.has_ended.store(true, Relaxed);
-    report(began.elapsed(), outcomes.iter().take(flight));
+    loads.iter().for_each(|load| load.has_ended.store(true, Relaxed));
+    began.elapsed()
+}
+
+/// Keeps `flight` calls in flight.
+fn measure(groups: Vec<Group>, flight: usize, bytes: Option<usize>, time: Duration) {
+    let (load, outcomes) = Load::new(groups, bytes);
+    load.start_callers(flight);
+    report(count_calls(&[&load], time), outcomes.iter().take(flight));
+}
+
+/// Writes from `threads` threads, each of which waits for its answer.
+fn blocking(group: &Group, threads: usize, bytes: usize, time: Duration) {
+    let (load, outcomes) = Load::new(vec![group.clone()], Some(bytes));
+    std::thread::scope(|scope| {
+        for _ in 0..threads {
+            scope.spawn(|| load.done.send(load.keep_writing(bytes)).unwrap());
+        }
+        report(count_calls(&[&load], time), outcomes.iter().take(threads));
+    });
+}
+
+/// Keeps `flight` writes and as many reads in flight.
+fn both(group: &Group, flight: usize, bytes: usize, time: Duration) {
+    let (writers, writes) = Load::new(vec![group.clone()], Some(bytes));
+    let (readers, reads) = Load::new(vec![group.clone()], None);
+    writers.start_callers(flight);
+    readers.start_callers(flight);
+    let elapsed = count_calls(&[&writers, &readers], time);
+    report_apart(elapsed, [&writes, &reads].map(|outcomes| outcomes.iter().take(flight)));
 }
 
 /// Writes to the group `fast` at a fixed rate while the group `slow` is blocked in a slow call.
@@ -156,61 +212,103 @@ fn beside(fast: &Group, slow: &Group, kind: &str, time: Duration) {
     report(time, outcomes.iter().take(count as usize).chain(slow_outcome.iter().take(1)));
 }
 
-/// Times the reads of `reader` while one thread writes to `group`. The reads start at a fixed pace
-/// and do not wait for each other: a reader that waited would make most of its reads between two
-/// syncs.
-fn mixed(group: &Group, reader: &Group, time: Duration) -> Result<(), raftcore_host::Error> {
-    let (began, count) = (Instant::now(), time.div_duration_f64(PACE) as u32);
-    let (done, outcomes) = channel();
-    let write = || -> Outcome {
-        let mut took = Vec::new();
-        while took.is_empty() || began.elapsed() < time {
-            let start = Instant::now();
-            group.propose([7; 16])?;
-            took.push(start.elapsed());
+/// Starts writes to `writer` and reads of `reader` as a Poisson process, with the given calls per
+/// second. No call waits for another: a caller that waited would make most of its calls between two
+/// syncs. The measurement follows a warm-up of a fifth of `time`.
+fn random(writer: &Group, reader: &Group, rates: [f64; 2], seed: u64, time: Duration) {
+    let [write_rate, read_rate] = rates;
+    let (rate, mut random) = (write_rate + read_rate, fastrand::Rng::with_seed(seed));
+    let [(write_done, writes), (read_done, reads)] = [channel(), channel()];
+    let mut call_for = |time: Duration, is_counting: bool| {
+        let (start, mut due) = (Instant::now(), Duration::ZERO);
+        while due < time {
+            sleep(due.saturating_sub(start.elapsed()));
+            if random.f64() * rate < write_rate {
+                writer.propose_with([7; 16], timing(write_done.clone(), is_counting));
+            } else {
+                reader.read_with(Vec::new(), timing(read_done.clone(), is_counting));
+            }
+            due += Duration::from_secs_f64(-(1.0 - random.f64()).ln() / rate);
         }
-        Ok(took)
     };
-    let mut writes = std::thread::scope(|scope| {
-        let writer = scope.spawn(write);
-        for due in (1..=count).map(|turn| began + PACE * turn) {
-            sleep(due.saturating_duration_since(Instant::now()));
-            let (done, start) = (done.clone(), Instant::now());
-            let callback =
-                move |answer: Answer| done.send(answer.map(|_| vec![start.elapsed()])).unwrap();
-            reader.read_with(Vec::new(), Box::new(callback));
-        }
-        writer.join().unwrap()
-    })?;
-    writes.sort_unstable();
-    let [min, p50] = [0, writes.len() / 2].map(|rank| writes[rank].as_micros());
-    let reads = figures(time, outcomes.iter().take(count as usize));
-    say(&format!(r#"{{{reads}, "write_min": {min}, "write_p50": {p50}}}"#));
-    Ok(())
+    call_for(time / 5, false);
+    say(r#"{"begin": true}"#);
+    call_for(time, true);
+    // Each channel ends when its last callback has run.
+    drop((write_done, read_done));
+    report_apart(time, [writes.iter(), reads.iter()]);
+}
+
+/// Returns a callback for a call that starts now. It sends the call's outcome to `done`.
+fn timing(done: Sender<Outcome>, is_counting: bool) -> Callback {
+    let began = Instant::now();
+    Box::new(move |answer| {
+        let took = if is_counting { vec![began.elapsed()] } else { Vec::new() };
+        done.send(answer.map(|_| took)).unwrap();
+    })
 }
 
 fn report(elapsed: Duration, outcomes: impl Iterator<Item = Outcome>) {
     say(r#"{"end": true}"#);
-    say(&format!("{{{}}}", figures(elapsed, outcomes)));
+    let (calls, secs) = (Calls::collect(outcomes), elapsed.as_secs_f64());
+    say(&format!(r#"{{"secs": {secs}, "fails": {}, {}}}"#, calls.fails, calls.figures("")));
 }
 
-/// The figures of a measurement, as the fields of a JSON object.
-fn figures(elapsed: Duration, outcomes: impl Iterator<Item = Outcome>) -> String {
-    let (mut took, mut fails) = (Vec::new(), 0);
-    for outcome in outcomes {
-        match outcome {
-            Ok(latencies) => took.extend(latencies),
-            Err(error) => {
-                eprintln!("a call failed: {error}");
-                fails += 1;
+/// Reports the outcomes of writes and of reads, each with latencies of their own.
+fn report_apart(elapsed: Duration, outcomes: [impl Iterator<Item = Outcome>; 2]) {
+    say(r#"{"end": true}"#);
+    let ([writes, reads], secs) = (outcomes.map(Calls::collect), elapsed.as_secs_f64());
+    let (n, fails) = (writes.took.len() + reads.took.len(), writes.fails + reads.fails);
+    let (writes, reads) = (writes.figures("write_"), reads.figures("read_"));
+    say(&format!(r#"{{"n": {n}, "secs": {secs}, "fails": {fails}, {writes}, {reads}}}"#));
+}
+
+/// The finished calls of a measurement.
+struct Calls {
+    /// The latencies of the successful calls, in ascending order.
+    took: Vec<Duration>,
+    fails: usize,
+}
+
+impl Calls {
+    fn collect(outcomes: impl Iterator<Item = Outcome>) -> Self {
+        let (mut took, mut fails) = (Vec::new(), 0);
+        for outcome in outcomes {
+            match outcome {
+                Ok(latencies) => took.extend(latencies),
+                Err(error) => {
+                    eprintln!("a call failed: {error}");
+                    fails += 1;
+                }
             }
         }
+        took.sort_unstable();
+        Self { took, fails }
     }
-    took.sort_unstable();
-    let (n, secs) = (took.len(), elapsed.as_secs_f64());
-    let [p50, p99] = [50, 99]
-        .map(|share| took.get(n * share / 100).map_or(0.0, |took| took.as_secs_f64() * 1e6));
-    format!(r#""n": {n}, "secs": {secs}, "fails": {fails}, "p50": {p50}, "p99": {p99}"#)
+
+    /// The count and the latencies in microseconds, as JSON fields whose names start with `prefix`.
+    fn figures(&self, prefix: &str) -> String {
+        let n = self.took.len();
+        let latencies = [("min", 0), ("p50", 50), ("p99", 99)].map(|(name, share)| {
+            let took = self.took.get(n * share / 100).map_or(0.0, |took| took.as_secs_f64() * 1e6);
+            format!(r#""{prefix}{name}": {took}"#)
+        });
+        format!(r#""{prefix}n": {n}, {}"#, latencies.join(", "))
+    }
+}
+
+/// The group that the command `random` reads.
+fn reader(groups: &[Group], kind: &str) -> Result<Group, Box<dyn Error>> {
+    match kind {
+        "read" => Ok(groups[0].clone()),
+        "local" => Ok(groups[0].local(0)),
+        "idle" => {
+            // The reads would otherwise be a follower's in some runs, and the leader's in others.
+            groups[1].transfer_leadership(groups[1].status().host)?;
+            Ok(groups[1].clone())
+        }
+        _ => Err(format!("unknown kind of read: {kind}").into()),
+    }
 }
 
 fn leads(group: &Group) -> bool {
@@ -282,8 +380,16 @@ fn obey(order: &str, host: &Host, groups: &mut Vec<Group>) -> Result<(), Box<dyn
             measure(vec![groups[0].local(0)], flight.parse()?, None, time(seconds)?);
         }
         ["beside", kind, seconds] => beside(&groups[0], &groups[1], kind, time(seconds)?),
-        ["mixed", "read", seconds] => mixed(&groups[0], &groups[0], time(seconds)?)?,
-        ["mixed", "local", seconds] => mixed(&groups[0], &groups[0].local(0), time(seconds)?)?,
+        ["blocking", threads, bytes, seconds] => {
+            blocking(&groups[0], threads.parse()?, bytes.parse()?, time(seconds)?);
+        }
+        ["both", flight, bytes, seconds] => {
+            both(&groups[0], flight.parse()?, bytes.parse()?, time(seconds)?);
+        }
+        ["random", kind, writes, reads, seed, seconds] => {
+            let rates = [writes.parse()?, reads.parse()?];
+            random(&groups[0], &reader(groups, kind)?, rates, seed.parse()?, time(seconds)?);
+        }
         ["syncs"] => say(&host.metrics().log.syncs.to_string()),
         _ => return Err(format!("unknown order: {order}").into()),
     }

@@ -17,6 +17,8 @@ from processes import Process, wait_until
 from tables import Figures
 
 GOMAXPROCS = os.environ.get("GOMAXPROCS") or str(len(os.sched_getaffinity(0)))
+# The latencies of a load of both writes and reads.
+LATENCIES_APART = ("read_p50", "read_p99", "write_min", "write_p50", "write_p99")
 
 Program = Sequence[Path | str]
 Turn = Callable[[float], Figures]
@@ -156,6 +158,8 @@ class Cluster:
             "workers": workers,
             # If several members report latencies, take the highest value of each percentile.
             **{key: max(one.get(key, 0) for one in found) for key in ("p50", "p99")},
+            # A load of both writes and reads runs on one member only.
+            **{key: found[0][key] for key in ("write_n", *LATENCIES_APART) if key in found[0]},
         }
 
 
@@ -196,9 +200,11 @@ def add_up(turns: list[Figures]) -> Figures:
     failures, microseconds of CPU time per call, and latencies in milliseconds."""
     total = {key: sum(turn[key] for turn in turns) for key in turns[0]}
     calls = max(total["calls"], 1)
+    latencies = [key for key in ("p50", "p99", *LATENCIES_APART) if key in total]
     return {
         "rate": calls / total["seconds"],
+        **({"write_rate": total["write_n"] / total["seconds"]} if "write_n" in total else {}),
         "fails": total["fails"],
         **{key: total[key] * 1e6 / calls for key in ("cpu", "workers")},
-        **{key: statistics.median(turn[key] for turn in turns) / 1000 for key in ("p50", "p99")},
+        **{key: statistics.median(turn[key] for turn in turns) / 1000 for key in latencies},
     }

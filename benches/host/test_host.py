@@ -7,11 +7,13 @@ import sys
 import unittest
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from unittest import mock
 
 from builds import SLOW_SYNCS, build  # first, because it extends the import path
 
 import failover
 import slow_disk
+from loads import LOADS
 from members import Cluster, MemberError, Turn, add_up, check_applied
 from rows import Run
 from tables import Results, medians, ratios, table
@@ -119,10 +121,26 @@ class Figures(unittest.TestCase):
         self.assertEqual((found["failover"], found["failover p90"], found["fails"]), (5.5, 9, 1))
 
     def test_a_write_that_escaped_the_slow_disk_is_refused(self) -> None:
-        found = {"p50": 7000, "p99": 9000, "fails": 0, "write_min": 10_100.0, "write_p50": 11_000}
-        self.assertEqual(slow_disk.figures("ours", found)["write_p50"], 11)
+        cluster = mock.Mock()
+        turn = slow_disk.turn_of("ours", cluster, LOADS[0])
+        cluster.measure.return_value = {"write_n": 1, "write_min": 10_100}
+        turn(1)
+        cluster.measure.return_value = {"write_n": 1, "write_min": 400}
         with self.assertRaisesRegex(MemberError, "not delayed: a write took 0.4 ms"):
-            slow_disk.figures("ours", found | {"write_min": 400})
+            turn(1)
+
+    def test_writes_beside_reads_keep_their_own_rate_and_latency(self) -> None:
+        found = add_up([TURN | {"write_n": 30, "write_p50": 11_000, "read_p99": 200}] * 2)
+        self.assertEqual((found["rate"], found["write_rate"]), (200, 60))
+        self.assertEqual((found["write_p50"], found["read_p99"]), (11, 0.2))
+
+    def test_a_followers_load_avoids_the_leader_and_has_a_new_seed_in_each_turn(self) -> None:
+        cluster = mock.Mock(members=["a", "b", "c"], leader=lambda: "a")
+        cluster.measure.return_value = TURN
+        turn = slow_disk.turn_of("ours", cluster, next(it for it in LOADS if it.is_on_follower))
+        for seed in (1, 2):
+            turn(0.5)
+            cluster.measure.assert_called_with({"b": f"random read 1000 500 {seed} 0.5"})
 
 
 class Processes(unittest.TestCase):

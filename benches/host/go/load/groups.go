@@ -12,7 +12,7 @@ const (
 	// slow is the prefix of a command or query that makes the state machine sleep. The number of
 	// seconds follows the prefix.
 	slow = "sleep "
-	// pace is the interval between the timed calls of the benchmark commands "beside" and "mixed".
+	// pace is the interval between the timed calls of the benchmark command "beside".
 	pace = 2 * time.Millisecond
 )
 

@@ -163,7 +163,7 @@ func duration(seconds float64) time.Duration {
 }
 
 // summary returns the result of a measurement. The latencies are in microseconds.
-func summary[T uint32 | float64](took []T, seconds float64, fails int64) map[string]any {
+func summary(took []uint32, seconds float64, fails int64) map[string]any {
 	slices.Sort(took)
 	result := map[string]any{"n": len(took), "secs": seconds, "fails": fails}
 	if len(took) > 0 {
@@ -196,7 +196,8 @@ func Arguments() (id uint64, folder string, port uint64) {
 //	read FLIGHT SECONDS           FLIGHT goroutines read
 //	async-read FLIGHT SECONDS     one goroutine keeps FLIGHT reads in flight
 //	fill 1                        one write, which outlasts an election
-//	mixed local|read SECONDS      times reads while one goroutine writes
+//	random local|read WRITES READS SEED SECONDS
+//	                              so many writes and reads a second arrive at random
 //
 // A node that implements [Groups] also supports the commands in groups.go.
 func Serve(n Node) {
@@ -224,10 +225,11 @@ func Serve(n Node) {
 			var failed failures
 			failed.note(n.WriteDuringElection(make([]byte, commandBytes)))
 			say(map[string]any{"fails": failed.Load()})
-		case "mixed":
+		case "random":
 			var kind string
-			_, _ = fmt.Sscan(rest, &kind, &seconds)
-			say(mixed(n, kind, seconds))
+			var calls arrivals
+			_, _ = fmt.Sscan(rest, &kind, &calls.writeRate, &calls.readRate, &calls.seed, &seconds)
+			say(calls.measure(n, kind, seconds))
 		case "open", "leaders", "spread", "beside":
 			say(many.obey(order, rest))
 		default:

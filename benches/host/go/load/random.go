@@ -1,10 +1,13 @@
 package load
 
 import (
+	"math/rand/v2"
+	"os"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // LocalReader is a [Node] that can read its state machine without asking other members.
@@ -12,37 +15,101 @@ type LocalReader interface {
 	ReadLocally() error
 }
 
-// mixed times reads while one goroutine writes. The reads start at a fixed pace and do not wait for
-// each other: a reader that waited would make most of its reads between two syncs.
-func mixed(n Node, kind string, seconds float64) map[string]any {
-	read := n.Read
+// An alarm sleeps with the precision of the kernel's timers. In an idle process, time.Sleep takes
+// at least a millisecond, so calls would arrive in bursts.
+type alarm struct {
+	*os.File
+	descriptor int
+}
+
+func must(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func newAlarm() alarm {
+	descriptor, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK)
+	must(err)
+	return alarm{os.NewFile(uintptr(descriptor), "timerfd"), descriptor}
+}
+
+func (a alarm) sleepUntil(due time.Time) {
+	if left := time.Until(due); left > 0 {
+		setting := unix.ItimerSpec{Value: unix.NsecToTimespec(left.Nanoseconds())}
+		must(unix.TimerfdSettime(a.descriptor, 0, &setting, nil))
+		_, err := a.Read(make([]byte, 8))
+		must(err)
+	}
+}
+
+// A stream is the writes or the reads of a measurement.
+type stream struct {
+	call func() error
+	lock sync.Mutex
+	took []float64 // in microseconds
+}
+
+func (s *stream) record(took time.Duration) {
+	s.lock.Lock()
+	defer s.lock.Unlock()
+	s.took = append(s.took, took.Seconds()*1e6)
+}
+
+// describe adds the stream's figures to result, with a prefix before their names.
+func (s *stream) describe(result map[string]any, prefix string) {
+	slices.Sort(s.took)
+	result[prefix+"n"] = len(s.took)
+	for name, share := range map[string]int{"min": 0, "p50": 50, "p99": 99} {
+		if len(s.took) > 0 {
+			result[prefix+name] = s.took[len(s.took)*share/100]
+		}
+	}
+}
+
+// arrivals is a Poisson process of writes and reads. The rates are calls per second.
+type arrivals struct {
+	writeRate, readRate float64
+	seed                uint64
+}
+
+// measure starts each call in a goroutine of its own, so no call waits for another. It measures for
+// the given number of seconds, after a warm-up of a fifth of that time.
+func (a arrivals) measure(n Node, kind string, seconds float64) map[string]any {
+	writes := &stream{call: func() error { return n.Write(make([]byte, commandBytes)) }}
+	reads := &stream{call: n.Read}
 	if kind == "local" {
-		read = n.(LocalReader).ReadLocally
+		reads.call = n.(LocalReader).ReadLocally
 	}
 	var failed failures
-	microseconds := func(call func() error) float64 {
-		began := time.Now()
-		failed.note(call())
-		return time.Since(began).Seconds() * 1e6
-	}
-	var hasEnded atomic.Bool
 	var running sync.WaitGroup
-	var writes []float64
-	running.Go(func() {
-		write := func() error { return n.Write(make([]byte, commandBytes)) }
-		for len(writes) == 0 || !hasEnded.Load() {
-			writes = append(writes, microseconds(write))
+	random, rate, clock := rand.New(rand.NewPCG(a.seed, 0)), a.writeRate+a.readRate, newAlarm()
+	defer clock.Close()
+	callFor := func(seconds float64, isCounting bool) {
+		start := time.Now()
+		for due := 0.0; due < seconds; due += random.ExpFloat64() / rate {
+			clock.sleepUntil(start.Add(duration(due)))
+			chosen := reads
+			if random.Float64()*rate < a.writeRate {
+				chosen = writes
+			}
+			running.Go(func() {
+				began := time.Now()
+				err := chosen.call()
+				if failed.note(err); err == nil && isCounting {
+					chosen.record(time.Since(began))
+				}
+			})
 		}
-	})
-	began, reads := time.Now(), make([]float64, duration(seconds)/pace)
-	for i := range reads {
-		time.Sleep(time.Until(began.Add(pace * time.Duration(i+1))))
-		running.Go(func() { reads[i] = microseconds(read) })
 	}
-	hasEnded.Store(true)
+	callFor(seconds/5, false)
+	say(map[string]any{"begin": true})
+	callFor(seconds, true)
+	say(map[string]any{"end": true})
 	running.Wait()
-	slices.Sort(writes)
-	result := summary(reads, seconds, failed.Load())
-	result["write_min"], result["write_p50"] = writes[0], writes[len(writes)/2]
+	calls := len(writes.took) + len(reads.took)
+	result := map[string]any{"n": calls, "secs": seconds, "fails": failed.Load()}
+	writes.describe(result, "write_")
+	reads.describe(result, "read_")
 	return result
 }
