@@ -8,7 +8,7 @@ from typing import NamedTuple
 import report
 from contenders import CONTENDERS
 from host.builds import RELEASE
-from host.loads import RANDOM, WAITING
+from host.loads import ON_LEADER, RANDOM, WAITING
 from record import Run
 from tables import grid, medians, number, table
 from workloads import WORKLOADS
@@ -206,25 +206,30 @@ LOG_SECTIONS = {
 }
 
 README_HOST = """**The host** beside other libraries, each tuned: three processes on one machine,
-synced writes of 16 bytes, linearizable reads on the leader, default timers. Bold is the best among
-the libraries of one language, and a dash means not measured."""
-README_BATCHERS = """raftcore packs waiting commands into one log entry. The other libraries in Go
-leave that to their users; with such code they reach these writes/s: {figures}."""
+synced writes of 16 bytes, linearizable reads on the leader, default timers. The slow disk syncs in
+10 ms, under {write_rate:,} writes and {read_rate:,} reads a second at random times. Bold is a
+language's best, and a dash means not measured. raftcore packs waiting commands into one log entry.
+If their users write such code, the others in Go reach these writes/s: {batchers}."""
 README_CORE = """**The core**: the CPU time to commit an entry of 128 bytes on three members in one
-process, without a disk. Lower is better. "Encoded" adds the time to serialize and parse the
-messages. openraft cannot run without its async runtime, nor PySyncObj without sockets."""
+process, without a disk. "Encoded" adds the time to serialize and parse the messages. libraft sends
+{late:.0f} messages for an entry, and its followers apply it a round later; we send {ours:.0f}. If a
+heartbeat makes them apply it at once, libraft sends {prompt:.0f}, and we need {ratio:.2f} times its
+time for one entry in C."""
 # The rows of README's tables, by language. Each row has a title, and the contenders of which it
 # shows the best.
 HOST_ROWS = {
     "Rust": {"raftcore, with callbacks": ["raftcore"]},
     "C": {
         "raftcore, with blocking calls": ["raftcore-c"],
+        "raftcore, with callbacks": ["raftcore-c, with callbacks"],
         "libraft, with callbacks (the better of 0.15 and 0.22)": ["libraft", "libraft-0.22"],
     },
     "Go": {
         "raftcore, with blocking calls": ["raftcore-go"],
-        "dragonboat v4": ["dragonboat", "dragonboat, asynchronous"],
-        "hashicorp/raft 1.7": ["hashicorp", "hashicorp, asynchronous"],
+        "dragonboat v4, with blocking calls": ["dragonboat"],
+        "raftcore, asynchronous": ["raftcore-go, asynchronous"],
+        "dragonboat v4, asynchronous": ["dragonboat, asynchronous"],
+        "hashicorp/raft 1.7 (the better of both forms)": ["hashicorp", "hashicorp, asynchronous"],
     },
     "Python": {"raftcore": ["raftcore-python"]},
 }
@@ -232,9 +237,9 @@ CORE_ROWS = {
     "Rust": {
         "raftcore": ["raftcore"],
         "raft-rs 0.7": ["raft-rs", "raft-rs-best"],
-        "openraft 0.10": ["openraft"],
+        "openraft 0.10, which needs its async runtime": ["openraft"],
     },
-    "C": {"raftcore": ["raftcore-c"], "libraft 0.22": ["c-raft-0.22", "c-raft-0.22-late"]},
+    "C": {"raftcore": ["raftcore-c"], "libraft 0.22, applying a round later": ["c-raft-0.22-late"]},
     "Go": {
         "raftcore, through etcd's API": ["raftcore-go"],
         "raftcore, through [its API for bytes](docs/src/go.md#messages-as-bytes)": [
@@ -243,7 +248,10 @@ CORE_ROWS = {
         "etcd's raft 3.6": ["etcd-raft-3.6"],
         "etcd's raft 3.7": ["etcd-raft"],
     },
-    "Python": {"raftcore": ["raftcore-python"], "PySyncObj 0.3": ["pysyncobj"]},
+    "Python": {
+        "raftcore": ["raftcore-python"],
+        "PySyncObj 0.3, which needs sockets": ["pysyncobj"],
+    },
 }
 SMALL_WRITES = "256 writes in flight, 16 bytes"
 # The columns of the host's table. Each is (title, unit, result table, metric, how to choose the
@@ -398,7 +406,21 @@ class Column(NamedTuple):
         return [texts.get(title, MISSING) for title in rows]
 
 
-def by_language(languages: dict[str, dict[str, list[str]]], columns: list[Column]) -> str:
+class Percentiles(NamedTuple):
+    """A column of a table in README whose cells have a median and a 99th percentile."""
+
+    title: str
+    median: Column
+    tail: Column
+
+    def cells(self, rows: dict[str, list[str]]) -> list[str]:
+        pairs = zip(self.median.cells(rows), self.tail.cells(rows), strict=True)
+        return [MISSING if MISSING in pair else " / ".join(pair) for pair in pairs]
+
+
+def by_language(
+    languages: dict[str, dict[str, list[str]]], columns: list[Column | Percentiles]
+) -> str:
     lines = [
         [language, *line]
         for language, rows in languages.items()
@@ -417,32 +439,57 @@ def short_core(rows: list[dict]) -> str:
     return by_language(CORE_ROWS, columns)
 
 
+def beside_libraft(rows: list[dict]) -> dict[str, float]:
+    """The messages for an entry of raftcore and of both variants of libraft, and the ratio of our
+    time to that of the variant whose followers apply as early as ours."""
+    names = {"ours": "raftcore-c", "prompt": "c-raft-0.22", "late": "c-raft-0.22-late"}
+    messages, times = (
+        {key: report.pick(rows, "W1", "batch=1", metric)[names[key]]["median"] for key in names}
+        for metric in ("messages_per_entry", "cpu_ns_per_entry")
+    )
+    return messages | {"ratio": times["ours"] / times["prompt"]}
+
+
+def on_slow_disk(tables: dict, call: str) -> Percentiles:
+    """The column with the latencies of a "read" or a "write" on the leader."""
+    found = {
+        label.removesuffix(f", {ON_LEADER}"): medians(rounds)
+        for label, rounds in tables[RANDOM[10]].items()
+    }
+    median, tail = (
+        Column(metric, "ms", {name: figures[metric] for name, figures in found.items()}, min)
+        for metric in (f"{call}_p50", f"{call}_p99")
+    )
+    return Percentiles(f"{call} on a slow disk: median / 99 %", median, tail)
+
+
 def short_host(tables: dict) -> str:
     columns = []
     for title, unit, section, metric, best in HOST_COLUMNS:
         figures = {name: medians(rounds)[metric] for name, rounds in tables[section].items()}
         columns.append(Column(title, unit, figures, best))
+    columns += [on_slow_disk(tables, call) for call in ("read", "write")]
     return by_language(HOST_ROWS, columns)
 
 
 def batchers(tables: dict) -> str:
-    """The sentence on the peers' rates behind a batcher."""
+    """The peers' rates behind a batcher."""
     rates = [
         f"{title} {number(medians(rounds)['rate'])}"
         for name, title in BATCHERS.items()
         if (rounds := tables[SMALL_WRITES].get(f"{name}, with a batcher"))
     ]
-    return prose(README_BATCHERS, figures=" and ".join(rates))
+    return " and ".join(rates)
 
 
 def readme(run: Run) -> str:
     """The text between the benchmark markers in README.md."""
+    host, core = (run["parts"][name]["results"] for name in ("host", "core"))
     parts = [
-        prose(README_HOST),
-        short_host(run["parts"]["host"]["results"]["tables"]),
-        batchers(run["parts"]["host"]["results"]["tables"]),
-        prose(README_CORE),
-        short_core(run["parts"]["core"]["results"]["rows"]),
+        prose(README_HOST, batchers=batchers(host["tables"]), **host["settings"]),
+        short_host(host["tables"]),
+        prose(README_CORE, **beside_libraft(core["rows"])),
+        short_core(core["rows"]),
         prose("[All figures](docs/src/performance.md). {origin}", origin=origin(run)),
     ]
     return "\n\n".join(parts) + "\n"

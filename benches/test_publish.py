@@ -59,6 +59,9 @@ def of_workloads(names: list[str]) -> dict:
         "raftcore-go-bytes": 100.0,
         "etcd-raft-3.6": 400.0,
         "etcd-raft": 200.0,
+        "raftcore-c": 66.0,
+        "c-raft-0.22": 60.0,
+        "c-raft-0.22-late": 40.0,
     }
     rows = [
         {
@@ -75,6 +78,12 @@ def of_workloads(names: list[str]) -> dict:
         if one.name in names
         for variant in one.variants
         for contender, time in times.items()
+    ]
+    messages = {"raftcore-c": 6, "c-raft-0.22": 8, "c-raft-0.22-late": 4.00004}
+    rows += [
+        row | {"metric": "messages_per_entry", "median": messages[row["contender"]]}
+        for row in rows
+        if row["workload"] == "W1" and row["contender"] in messages
     ]
     return {"settings": {name: {"rounds": 1, "arguments": ""} for name in names}, "rows": rows}
 
@@ -102,6 +111,9 @@ def whole_run() -> record.Run:
         "raftcore-c, with callbacks": 900,
         "libraft": 600,
         "libraft-0.22": 60,
+        "dragonboat": 700,
+        "dragonboat, asynchronous": 800,
+        "dragonboat, with a batcher": 100_000,
         "hashicorp": 2500,
         "hashicorp, asynchronous": 3000,
         "hashicorp, with a batcher": 9000,
@@ -236,6 +248,29 @@ class Pages(unittest.TestCase):
         self.assertRegex(readme, r"raftcore.*\*\*50 ns")
         self.assertRegex(readme, r"raft-rs.* 70 ns")
         self.assertRegex(readme, r"hashicorp.*\*\*3,000 writes/s")
+
+    def test_the_readme_has_a_row_for_each_form_of_calls(self) -> None:
+        for row in (
+            r"C \| raftcore, with blocking calls.* 500 writes/s",
+            r"C \| raftcore, with callbacks.*\*\*900 writes/s",
+            r"Go \| raftcore, asynchronous.* 2,000 writes/s",
+            r"dragonboat v4, with blocking calls.* 700 writes/s",
+            r"dragonboat v4, asynchronous.* 800 writes/s",
+        ):
+            self.assertRegex(pages.readme(whole_run()), row)
+
+    def test_the_readme_has_the_leaders_latencies_on_the_slowest_disk(self) -> None:
+        run = whole_run()
+        lines = run["parts"]["host"]["results"]["tables"][loads.RANDOM[10]]
+        lines["hashicorp, on the leader"][0]["read_p99"] = 1
+        readme = pages.readme(run)
+        self.assertRegex(readme, r"Rust.* 0\.2 ms / 3 ms \| 17 ms / 23 ms \|")
+        self.assertRegex(readme, r"hashicorp.* 0\.6 ms / \*\*1 ms\*\* \| 51 ms / 69 ms \|")
+
+    def test_the_readme_compares_the_core_with_both_variants_of_libraft(self) -> None:
+        readme = " ".join(pages.readme(whole_run()).split())
+        self.assertIn("a round later | **40 ns**", readme)
+        self.assertRegex(readme, r"sends 4 messages.*we send 6\..*sends 8, and we need 1\.10 times")
 
     def test_the_pages_name_the_versions_of_the_peers_that_are_built(self) -> None:
         for abouts, name, folder, module in (

@@ -11,6 +11,7 @@ DISKS = {10: "syncs of 10 ms", 1: "syncs of 1 ms", 0: "no delay"}
 """The name of each disk, by the milliseconds that are added to a sync."""
 RANDOM = {delay: f"random calls, {disk}" for delay, disk in DISKS.items()}
 WAITING = "callers that wait"
+ON_LEADER = "on the leader"
 GOALS_BESIDE = "0.1.5"
 """The release to which the goals refer. Ratios to a later one are printed without goals."""
 
@@ -40,11 +41,11 @@ def random_calls(delay_ms: int) -> Iterator[Load]:
         f"random {kind} {WRITE_RATE} {READ_RATE} {{seed}}" for kind in ("read", "idle", "local")
     )
     if delay_ms == 0:
-        yield Load(0, table, "on the leader", read, {"read_p50": 1, "write_p50": 1, "cpu": None})
+        yield Load(0, table, ON_LEADER, read, {"read_p50": 1, "write_p50": 1, "cpu": None})
         return
     goals = {"read_p50": 0.1, "write_p50": 0.85, "cpu": None}
     in_go = ("raftcore-go", "dragonboat", "hashicorp")
-    yield Load(delay_ms, table, "on the leader", read, goals, in_go)
+    yield Load(delay_ms, table, ON_LEADER, read, goals, in_go)
     yield Load(delay_ms, table, "on a follower", read, goals, is_on_follower=True)
     if delay_ms == max(DISKS):
         yield Load(delay_ms, table, "reads of an idle group", idle, {})
