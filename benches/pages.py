@@ -106,8 +106,9 @@ HOST_SECTIONS = {
 
         Unless a row says otherwise, the process is the leader's and the reads are linearizable. The
         idle group is a second group with the same leader, and gets no writes. A local read asks no
-        other member; dragonboat's is `StaleRead`. hashicorp/raft has no call for one, and its other
-        reads only check who leads. libraft has no reads.
+        other member; dragonboat's is `StaleRead`. hashicorp/raft has no call for one. Its read here
+        is `Barrier`, which goes through the log: with `VerifyLeader`, its leader steps down under
+        this load. libraft has no reads.
 
         The disk is simulated alike for all: a seccomp filter holds each `fsync`, `fdatasync` and
         write with `RWF_DSYNC` for 10 ms, and then the real call runs
@@ -451,10 +452,12 @@ def beside_libraft(rows: list[dict]) -> dict[str, float]:
 
 
 def on_slow_disk(tables: dict, call: str) -> Percentiles:
-    """The column with the latencies of a "read" or a "write" on the leader."""
+    """The column with the latencies of a "read" or a "write" on the leader. It leaves out a peer
+    with failed calls, whose latencies are only those of the other calls."""
     found = {
         label.removesuffix(f", {ON_LEADER}"): medians(rounds)
         for label, rounds in tables[RANDOM[10]].items()
+        if not medians(rounds).get("fails")
     }
     median, tail = (
         Column(metric, "ms", {name: figures[metric] for name, figures in found.items()}, min)

@@ -267,6 +267,12 @@ class Pages(unittest.TestCase):
         self.assertRegex(readme, r"Rust.* 0\.2 ms / 3 ms \| 17 ms / 23 ms \|")
         self.assertRegex(readme, r"hashicorp.* 0\.6 ms / \*\*1 ms\*\* \| 51 ms / 69 ms \|")
 
+    def test_the_readme_has_no_latency_of_a_peer_whose_calls_failed_on_the_slow_disk(self) -> None:
+        run = whole_run()
+        lines = run["parts"]["host"]["results"]["tables"][loads.RANDOM[10]]
+        lines["hashicorp, on the leader"][0]["fails"] = 1
+        self.assertRegex(pages.readme(run), rf"hashicorp.*( {pages.MISSING} \|){{2}}\n")
+
     def test_the_readme_compares_the_core_with_both_variants_of_libraft(self) -> None:
         readme = " ".join(pages.readme(whole_run()).split())
         self.assertIn("a round later | **40 ns**", readme)

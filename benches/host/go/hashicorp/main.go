@@ -100,6 +100,10 @@ func (n *node) StartWrite(command []byte) func() error { return n.Apply(command,
 // hashicorp/raft has no call that reads the state machine.
 func (n *node) StartRead() func() error { return n.VerifyLeader().Error }
 
+// ReadThroughLog shares a sync with the writes. The leader's loop takes calls of VerifyLeader one
+// at a time between its syncs. On a slow disk they pile up, until the member loses its leadership.
+func (n *node) ReadThroughLog() error { return n.Barrier(0).Error() }
+
 func (n *node) WriteDuringElection(command []byte) error {
 	load.Retry(func() error { return n.Write(command) })
 	return nil

@@ -15,6 +15,11 @@ type LocalReader interface {
 	ReadLocally() error
 }
 
+// LogReader is a [Node] whose best linearizable read beside steady writes goes through the log.
+type LogReader interface {
+	ReadThroughLog() error
+}
+
 // An alarm sleeps with the precision of the kernel's timers. In an idle process, time.Sleep takes
 // at least a millisecond, so calls would arrive in bursts.
 type alarm struct {
@@ -61,6 +66,7 @@ func (s *stream) describe(result map[string]any, prefix string) {
 	slices.Sort(s.took)
 	result[prefix+"n"] = len(s.took)
 	for name, share := range map[string]int{"min": 0, "p50": 50, "p99": 99} {
+		result[prefix+name] = 0 // if all calls have failed
 		if len(s.took) > 0 {
 			result[prefix+name] = s.took[len(s.took)*share/100]
 		}
@@ -80,6 +86,8 @@ func (a arrivals) measure(n Node, kind string, seconds float64) map[string]any {
 	reads := &stream{call: n.Read}
 	if kind == "local" {
 		reads.call = n.(LocalReader).ReadLocally
+	} else if reader, ok := n.(LogReader); ok {
+		reads.call = reader.ReadThroughLog
 	}
 	var failed failures
 	var running sync.WaitGroup
