@@ -401,4 +401,6 @@ MISTAKES = [
      "group/running/receive.rs", "context.disk.request_sync();", ""),
     ("a sealed batch keeps a large entry from being admitted", "syncs::followers_with_little",
      "disk.rs", "self.space.admitted = 0;", ""),
+    ("a follower's callers stay split over two syncs", "syncs::a_followers_callers",
+     "group/running/propose.rs", "|| are_callers_split", "|| are_callers_split && false"),
 ]

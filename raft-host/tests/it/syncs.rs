@@ -273,3 +273,26 @@ fn a_state_machine_is_not_late_for_entries_that_wait_for_a_sync() {
     }
     assert!(timeouts > 0);
 }
+
+#[test]
+fn a_followers_callers_do_not_keep_taking_turns() {
+    let mut engines = with_slow_disks(3, &[1, 2, 3], |_| {});
+    let first = engines.propose_many(2, "b", 2);
+    let second = engines.propose(2, "c");
+    // The first callers write again during the sync of the second. That sync is a little longer
+    // here, so its entry is committed by then.
+    outside(&mut engines, 2).sync_time = Some(SYNC * 11 / 10);
+    engines.wait(first[1]).unwrap();
+    let again = engines.propose_many(2, "d", 2);
+    engines.run(SYNC);
+    assert!(outside(&mut engines, 1).sync.is_none(), "the leader has begun another entry");
+    engines.wait(second).unwrap();
+    assert_eq!(time_to_succeed(&mut engines, again[1]), SYNC * 11 / 10);
+}
+
+#[test]
+fn a_follower_forwards_other_commands_during_its_sync() {
+    let mut engines = with_slow_disks(3, &[2], |_| {});
+    ["b", "c"].into_iter().for_each(|command| _ = engines.propose(2, command));
+    assert_eq!(engines.commands(1), "a b c");
+}

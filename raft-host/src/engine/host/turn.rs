@@ -88,7 +88,12 @@ impl Engine {
         self.take_requests(env);
         self.each_active(|group, context| {
             group.drain(context)?;
-            if group.is_leader() { group.use_machine(context) } else { Ok(()) }
+            // The callers that are answered now can still join the waiting commands.
+            if group.is_leader() || group.holds_commands() {
+                group.use_machine(context)
+            } else {
+                Ok(())
+            }
         });
     }
 

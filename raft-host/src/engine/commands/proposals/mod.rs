@@ -127,6 +127,8 @@ pub(crate) struct Proposals {
     /// their first call.
     in_flight: VecDeque<InFlight>,
     in_flight_bytes: usize,
+    /// How many commands were applied since the last call of `are_callers_split`.
+    just_applied: usize,
     pub(crate) window: Window,
     /// The limit for `in_flight_bytes`. One command may exceed it.
     pub(crate) max_bytes: usize,
@@ -179,6 +181,12 @@ impl Proposals {
     /// When the oldest commands in flight were proposed.
     pub(crate) fn in_flight_since(&self) -> Option<Duration> {
         self.in_flight.front().map(|flight| flight.since)
+    }
+
+    /// Whether the callers that were just answered seem to have all written again, while others
+    /// still wait for their results.
+    pub(crate) fn are_callers_split(&mut self) -> bool {
+        std::mem::take(&mut self.just_applied) == self.queue.len() && !self.in_flight.is_empty()
     }
 
     /// How many more commands may be proposed now, and how many bytes.
@@ -453,6 +461,7 @@ impl Proposals {
             return None;
         }
         let flight = self.remove_flight(part.first)?;
+        self.just_applied += flight.calls.len();
         out.metrics.commit_times.observe(out.stopwatch.saturating_sub(flight.since));
         if let Some(last) = flight.calls.last().filter(|last| !last.is_urgent()) {
             self.window.on_applied(flight.calls.len(), flight.since);

@@ -29,7 +29,8 @@ fn refuse(part: &Forwarded, tag: GroupTag, reason: Option<&str>, context: &mut C
 impl Running {
     /// Appends or forwards the queued commands, and requests a read index.
     pub(crate) fn propose(&mut self, context: &mut Context) -> Result<(), Failure> {
-        self.replication.holds_commands = false;
+        let held = std::mem::take(&mut self.replication.holds_commands);
+        let are_callers_split = self.calls.proposals.are_callers_split();
         self.continue_failover(context)?;
         let term = self.term();
         self.calls.proposals.forget_forwarded(self.is_leader().then_some(term));
@@ -54,7 +55,11 @@ impl Running {
         if context.now() < self.timers.propose_after {
             return Ok(());
         }
-        if self.is_leader() {
+        // Commands that arrive during a sync share the leader's next entry. So a follower forwards
+        // them at once, unless its callers would then keep taking turns, and need two syncs each.
+        if context.disk.background.is_some() && (self.is_leader() || are_callers_split || held) {
+            self.replication.holds_commands = self.calls.proposals.is_waiting();
+        } else if self.is_leader() {
             self.append_commands(context);
         } else if self.calls.proposals.is_waiting()
             && let Some(leader) = self.leader()
@@ -97,10 +102,6 @@ impl Running {
             return;
         }
         self.wake(context);
-        if context.disk.background.is_some() {
-            self.replication.holds_commands = true;
-            return;
-        }
         let term = self.term();
         let time = self.next_time(context);
         let refusal = self.refusal(context);

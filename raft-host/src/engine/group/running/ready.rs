@@ -197,6 +197,10 @@ impl Running {
         !self.replication.is_synced() || self.replication.holds_commands
     }
 
+    pub(crate) const fn holds_commands(&self) -> bool {
+        self.replication.holds_commands
+    }
+
     /// Called when a background sync begins, which covers all writes so far.
     pub(crate) const fn on_sealed(&mut self) {
         self.replication.sealed_replies = self.replication.replies.len();
