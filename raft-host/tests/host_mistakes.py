@@ -389,7 +389,7 @@ MISTAKES = [
     ("a sync counts as time to apply", "syncs::a_followers_syncs", "group/running/machine.rs",
      "to: self.synced_commit()", "to: self.commit()"),
     ("held commands wait for a tick after a blocking sync", "syncs::held_commands",
-     "group/running/mod.rs", "|| may_append", "|| may_append && false"),
+     "group/running/mod.rs", "|| may_propose", "|| may_propose && false"),
     ("the engine's delay counts as the time of a sync", "syncs::a_sync_is_timed_once",
      "host/syncs.rs", "self.note_sync(took, env.now());",
      "self.note_sync(took.max(env.now() + self.context.tick() - sync.deadline), env.now());"),
@@ -403,4 +403,6 @@ MISTAKES = [
      "disk.rs", "self.space.admitted = 0;", ""),
     ("a follower's callers stay split over two syncs", "syncs::a_followers_callers",
      "group/running/propose.rs", "|| are_callers_split", "|| are_callers_split && false"),
+    ("held commands leave before the other callers are answered", "syncs::a_followers_callers",
+     "host/turn.rs", "|| group.holds_commands()", "|| group.holds_commands() && false"),
 ]

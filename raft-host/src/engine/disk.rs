@@ -27,8 +27,7 @@ pub(crate) struct Disk {
     is_owner_recorded: bool,
     /// Whether a sync was requested that has not begun, or has failed.
     is_sync_requested: bool,
-    /// Whether the engine must run that sync itself, because it has failed, or because more than
-    /// Raft's replies waits for it.
+    /// Whether the engine must run that sync itself, as after `request_sync` or a failure.
     must_block: bool,
     pub(crate) background: Option<BackgroundSync>,
     /// Whether the unsynced writes include one that another host will rely on, such as a vote or a

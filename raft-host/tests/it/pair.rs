@@ -37,6 +37,8 @@ pub(crate) struct Outside {
     pub(crate) requests: Vec<Request>,
     pub(crate) operations: Vec<Operation>,
     pub(crate) answers: BTreeMap<u64, Answer>,
+    /// By call: the request that its caller makes as soon as that call is answered.
+    pub(crate) follow_ups: BTreeMap<u64, Request>,
     pub(crate) jobs: Vec<Job>,
     /// While this is set, none of the engine's background jobs (such as state machine calls) runs.
     pub(crate) hangs: bool,
@@ -79,6 +81,7 @@ impl Environment for Outside {
         operations.append(&mut self.operations);
     }
     fn answer(&mut self, answers: &mut Vec<(u64, Answer)>) {
+        self.requests.extend(answers.iter().filter_map(|(call, _)| self.follow_ups.remove(call)));
         self.answers.extend(answers.drain(..));
     }
     fn run(&mut self, job: Job) {

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, CommandKind, OperationKind, Reader};
+use raftcore_host::engine::{Ask, CommandKind, OperationKind, Reader, Request};
 use raftcore_host::{ErrorKind, Options};
 
 use crate::engines::{Call, Engines, TICK};
@@ -103,9 +103,11 @@ fn held_commands_are_proposed_when_a_blocking_sync_takes_over() {
 #[test]
 fn a_quiet_groups_snapshot_does_not_wait_for_a_busy_group() {
     let mut engines = with_slow_disks(3, &[2], |_| {});
+    engines.ask_in(2, 1, Ask::Propose(CommandKind::Plain, vec![b'x'; 70_000]));
+    engines.run(TICK);
     let first = engines.operate_in(2, 2, OperationKind::Snapshot);
     engines.wait(first).unwrap();
-    // The second call checks the stored file, in a job that ends while group 1 is busy.
+    // The second call checks the large file, in a job that ends while group 1 is busy.
     engines.hang(2, true);
     let second = engines.operate_in(2, 2, OperationKind::Snapshot);
     engines.propose(1, "b");
@@ -235,10 +237,13 @@ fn reads_do_not_multiply_the_entries_for_a_follower_that_returns() {
 fn followers_with_little_space_take_a_large_entry_beside_a_busy_group() {
     for (free, bytes) in [(600_000, 450_000), (1_200_000, 900_000)] {
         let mut engines = with_slow_disks(3, &[2, 3], |_| {});
-        for disk in [&engines.disks[&2], &engines.disks[&3]] {
-            disk.set_capacity(Some(disk.used() + free));
+        // A host measures its disk again only if space is tight, or has just been.
+        for free in [600_000, free] {
+            for disk in [&engines.disks[&2], &engines.disks[&3]] {
+                disk.set_capacity(Some(disk.used() + free));
+            }
+            engines.run(3 * TICK);
         }
-        engines.run(3 * TICK);
         engines.propose(1, "b");
         let large = engines.ask_in(2, 1, Ask::Propose(CommandKind::Plain, vec![b'x'; bytes]));
         assert!(write_until(&mut engines, |it| it.answer(large).is_some()) <= 3 * SYNC);
@@ -284,10 +289,11 @@ fn a_followers_callers_do_not_keep_taking_turns() {
     outside(&mut engines, 2).sync_time = Some(SYNC * 11 / 10);
     engines.wait(first[1]).unwrap();
     let again = engines.propose_many(2, "d", 2);
-    engines.run(SYNC);
-    assert!(outside(&mut engines, 1).sync.is_none(), "the leader has begun another entry");
-    engines.wait(second).unwrap();
-    assert_eq!(time_to_succeed(&mut engines, again[1]), SYNC * 11 / 10);
+    let (call, what) = (u64::MAX, Ask::Propose(CommandKind::Plain, b"e".into()));
+    let request = Request { group: 1, call, deadline: 2 * engines.now, what };
+    outside(&mut engines, 2).follow_ups.insert(second.1, request);
+    engines.wait(again[1]).unwrap();
+    assert_eq!(time_to_succeed(&mut engines, (2, call)), Duration::ZERO);
 }
 
 #[test]
@@ -295,4 +301,12 @@ fn a_follower_forwards_other_commands_during_its_sync() {
     let mut engines = with_slow_disks(3, &[2], |_| {});
     ["b", "c"].into_iter().for_each(|command| _ = engines.propose(2, command));
     assert_eq!(engines.commands(1), "a b c");
+
+    // A lone caller has nobody to wait for, also beside another group's sync.
+    engines.run(TICK);
+    let write = engines.propose(2, "d");
+    engines.ask_in(2, 1, Ask::Propose(CommandKind::Plain, b"x".into()));
+    engines.wait(write).unwrap();
+    engines.propose(2, "e");
+    assert_eq!(engines.commands(1), "a b c d e");
 }

@@ -1,6 +1,6 @@
 //! Syncs the log, and releases what has waited for that.
 //!
-//! A slow sync runs in the background if only Raft's replies wait for it, so that the engine can
+//! A slow sync may run in the background if only Raft's replies wait for it, so that the engine can
 //! serve reads meanwhile. Any other sync blocks the engine. Only one sync runs at a time.
 
 use std::time::Duration;

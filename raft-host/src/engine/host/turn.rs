@@ -56,7 +56,7 @@ impl Engine {
     }
 
     /// The first stage of an event loop iteration: handles inputs and ticks, and applies committed
-    /// commands in the groups that this host leads.
+    /// commands in the groups that this host leads, or that hold commands back.
     fn receive(&mut self, env: &mut dyn Environment) {
         // The thread may be paused between the two clock readings. Read the wall clock first, so
         // that such a pause cannot make it seem ahead of the monotonic clock.

@@ -68,7 +68,7 @@ impl Space {
 
     /// Returns whether the disk has room for `bytes` more bytes of log entries. If so, counts that
     /// space as used. A new leader's empty entry is always allowed. So is the first entry since the
-    /// last sync, unless the log is down to its emergency reserve.
+    /// last sync began, unless the log is down to its emergency reserve.
     ///
     /// Entries that a commit needs (`is_needed`) may also take the room for the next snapshot.
     pub(crate) fn admit(&mut self, bytes: u64, is_needed: bool) -> bool {

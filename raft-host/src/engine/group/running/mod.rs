@@ -178,8 +178,8 @@ impl Running {
 
     /// Whether the group has work that can run immediately.
     pub(crate) fn has_work(&self, context: &Context) -> bool {
-        let may_append = self.replication.holds_commands && context.disk.background.is_none();
-        self.may_apply() || self.node.has_ready() || may_append
+        let may_propose = self.replication.holds_commands && context.disk.background.is_none();
+        self.may_apply() || self.node.has_ready() || may_propose
     }
 
     pub(crate) fn is_leader(&self) -> bool {
