@@ -496,7 +496,7 @@ pub(crate) mod known_faults {
     /// A host may fail to start because its disk is full. The guide says only that such a host
     /// warns and is not ready.
     ///
-    /// `HOST_SIM_STRICT=full-stop HOST_SIM_OPERATOR=wipe HOST_SIM_SEED=3`
+    /// `HOST_SIM_STRICT=full-stop HOST_SIM_OPERATOR=wipe HOST_SIM_SEED=6`
     pub(crate) fn cannot_start_on_full_disk(reason: &str) -> bool {
         reason.contains("the disk is full") && is_forgiven("full-stop")
     }
@@ -558,7 +558,7 @@ pub(crate) mod known_faults {
     /// command that it turns back then may be refused, because a later one is taken first.
     ///
     /// `HOST_SIM_STRICT=overtaken HOST_SIM_OPERATOR=slow-apply,slow-disk,slow-links
-    /// HOST_SIM_SEED=13`
+    /// HOST_SIM_SEED=34`
     pub(crate) fn is_overtaken_without_majority(sim: &Simulator, error: &Error) -> bool {
         error.kind == ErrorKind::NotAccepted
             && error.reason.contains("took a later one first")
