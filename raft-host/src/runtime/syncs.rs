@@ -1,4 +1,4 @@
-//! The thread that runs slow syncs of the log. A host with a fast disk never starts it.
+//! The thread that runs slow syncs of the log. A host starts it when it first needs it.
 
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, LazyLock};
