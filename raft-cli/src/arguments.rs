@@ -74,7 +74,7 @@ fn probes() -> [Command; 4] {
     [
         on_groups("status", "Show the groups of a running or stopped host", "10")
             .arg(flag("watch", "Refresh every second").short('w')),
-        on_groups("ready", "Succeed if every group sees a leader and has caught up", "60")
+        on_groups("ready", "Succeed if every group has joined, sees a leader and keeps up", "60")
             .arg(flag("wait", "Retry until the timeout, even if the host is not running yet")),
         on_groups("alive", "Succeed if the host responds and no group has stopped", "10"),
         on_groups(
@@ -87,7 +87,7 @@ fn probes() -> [Command; 4] {
 
 fn members() -> Command {
     let address = || required("ADDRESS", "The new host's address, as name:port");
-    family("members", "List, add, remove and replace members").subcommands([
+    family("members", "List, add, remove, replace and keep members").subcommands([
         on_groups("list", "List the members", "10"),
         on_groups("add", "Add a host, correct its address, or replace its lost disk", "600")
             .args([host("HOST", "The id of the host"), address()])
@@ -99,6 +99,13 @@ fn members() -> Command {
             host("OLD", "The id of the host to remove"),
             host("NEW", "The id of the host to add"),
             address(),
+        ]),
+        on_groups("keep", "Keep adding and removing members to match a list", "10").args([
+            required("FILE", "The wanted hosts as ID=ADDRESS, on lines or between commas")
+                .value_parser(place(paths::other)),
+            option("gone-after", "SECONDS", "How long a host must be down before its removal")
+                .value_parser(seconds)
+                .default_value("60"),
         ]),
     ])
 }

@@ -28,7 +28,7 @@ use std::ffi::OsString;
 use clap::ArgMatches;
 
 use arguments::Arguments;
-use commands::{backup, log, maintenance, members, probes, recover, restore, status};
+use commands::{backup, keep, log, maintenance, members, probes, recover, restore, status};
 use failure::{Code, Failure, Result};
 use output::Output;
 
@@ -70,6 +70,7 @@ fn dispatch(mut matches: &ArgMatches) -> Result<Output> {
         ["members", "add"] => members::add(arguments),
         ["members", "remove"] => members::remove(arguments),
         ["members", "replace"] => members::replace(arguments),
+        ["members", "keep"] => keep::keep(arguments),
         ["leader", "show"] => members::show_leader(arguments),
         ["leader", "transfer"] => members::transfer(arguments),
         ["leader", "hand-over"] => members::hand_over(arguments),

@@ -25,6 +25,8 @@ pub(crate) struct Running {
     pub(crate) timeout: Duration,
     /// The host's id and address, and the status of each group that the command applies to.
     pub(crate) status: Value,
+    /// The groups of `--group` that the host has not opened.
+    pub(crate) unopened: Vec<u64>,
 }
 
 impl Running {
@@ -43,13 +45,17 @@ impl Running {
         let groups = groups.ok_or(io::ErrorKind::InvalidData)?;
         groups.retain(|group| wanted.is_empty() || wanted.binary_search(&id_of(group)).is_ok());
         let open: Vec<u64> = groups.iter().map(id_of).collect();
-        let missing: Vec<_> = wanted.iter().filter(|group| !open.contains(group)).collect();
-        if !missing.is_empty() {
-            let message = format!("the host has not opened {}", named("group", &missing));
-            return Ok(Err(Failure::failed(message)));
-        }
+        let unopened = wanted.into_iter().filter(|group| !open.contains(group)).collect();
         status["is_running"] = true.into();
-        Ok(Ok(Self { folder: arguments.folder(), timeout, status }))
+        Ok(Ok(Self { folder: arguments.folder(), timeout, status, unopened }))
+    }
+
+    /// Fails unless the host has opened all groups of `--group`.
+    pub(crate) fn with_all_groups(self) -> Result<Self> {
+        if self.unopened.is_empty() {
+            return Ok(self);
+        }
+        Err(Failure::failed(format!("the host has not opened {}", named("group", &self.unopened))))
     }
 
     pub(crate) fn groups(&self) -> &[Value] {
@@ -78,10 +84,8 @@ impl Running {
                 results.untried += batch.len();
                 continue;
             }
-            let mut answers = self.begin(call, batch, Some(self.timeout + GRACE));
-            for &group in batch {
-                let answer = answers.as_mut().map_err(|it| it.clone());
-                match answer.and_then(|it| it.next(&mut &progress)).and_then(|it| parse(&it)) {
+            for (&group, answer) in batch.iter().zip(self.answers(call, batch, &progress)) {
+                match answer {
                     Ok(result) => results.done.push((group, result)),
                     Err(failure) => results.failed.push((group, failure)),
                 }
@@ -89,6 +93,21 @@ impl Running {
             }
         }
         results
+    }
+
+    /// Sends a call to at most `MAX_GROUPS` groups, and returns their results in the same order.
+    /// The steps that the host completes are written to `steps`.
+    pub(crate) fn answers(
+        &self,
+        call: &Call,
+        groups: &[u64],
+        mut steps: impl Write,
+    ) -> impl Iterator<Item = Result<Value>> {
+        let mut answers = self.begin(call, groups, Some(self.timeout + GRACE));
+        groups.iter().map(move |_| {
+            let answers = answers.as_mut().map_err(|it| it.clone())?;
+            parse(&answers.next(&mut steps)?)
+        })
     }
 
     pub(crate) fn failed_command(&self, group: u64) -> Result<Vec<u8>> {

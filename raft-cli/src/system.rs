@@ -1,4 +1,4 @@
-//! System calls: switching the user, file locks, resource limits, and connecting with a timeout.
+//! System calls: switching the user, file locks, limits, signals, and connecting with a timeout.
 #![cfg_attr(
     unix,
     allow(unsafe_code, reason = "the standard library has no wrappers for these libc calls")
@@ -66,6 +66,20 @@ pub(crate) fn allow_many_files() {
             limit.rlim_cur = limit.rlim_max;
             libc::setrlimit(libc::RLIMIT_NOFILE, &raw const limit);
         }
+    }
+}
+
+/// Makes SIGTERM end the process with exit code 0. The first process of a container gets only the
+/// signals for which it has a handler: see `pid_namespaces(7)`.
+pub(crate) fn exit_on_sigterm() {
+    #[cfg(unix)]
+    {
+        extern "C" fn exit(_: libc::c_int) {
+            // SAFETY: `_exit` takes only an integer, and may be called in a signal handler.
+            unsafe { libc::_exit(0) }
+        }
+        // SAFETY: `exit` has the signature of a signal handler.
+        unsafe { libc::signal(libc::SIGTERM, exit as *const () as libc::sighandler_t) };
     }
 }
 

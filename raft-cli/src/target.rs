@@ -31,7 +31,10 @@ impl Target {
     /// Finds the host of the data folder in `arguments`, whether it is running or stopped. Only for
     /// CLI commands that accept the options `--group` and `--timeout`.
     pub(crate) fn find(arguments: &Arguments<'_>) -> Result<Self> {
-        Self::find_within(arguments, arguments.timeout())
+        match Self::find_within(arguments, arguments.timeout())? {
+            Self::Running(running) => running.with_all_groups().map(Self::Running),
+            stopped @ Self::Stopped(_) => Ok(stopped),
+        }
     }
 
     fn find_within(arguments: &Arguments<'_>, timeout: Duration) -> Result<Self> {
@@ -66,7 +69,16 @@ impl Target {
     }
 
     pub(crate) fn running_within(arguments: &Arguments<'_>, timeout: Duration) -> Result<Running> {
-        match Self::find_within(arguments, timeout)? {
+        Self::find_within(arguments, timeout)?.into_running()?.with_all_groups()
+    }
+
+    /// As `running`, but the host need not have opened all groups of `--group`.
+    pub(crate) fn running_with_any_groups(arguments: &Arguments<'_>) -> Result<Running> {
+        Self::find_within(arguments, arguments.timeout())?.into_running()
+    }
+
+    fn into_running(self) -> Result<Running> {
+        match self {
             Self::Running(running) => Ok(running),
             Self::Stopped(stopped) => Err(unreachable(
                 &stopped.path,

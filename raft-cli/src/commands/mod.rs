@@ -2,6 +2,7 @@
 
 mod advice;
 pub(crate) mod backup;
+pub(crate) mod keep;
 pub(crate) mod log;
 pub(crate) mod maintenance;
 pub(crate) mod members;

@@ -3,12 +3,12 @@
 use std::time::{Duration, Instant};
 
 use raftcore_host::control::Call;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::status::state;
 use crate::arguments::Arguments;
 use crate::failure::{Failure, Result};
-use crate::output::{Output, named};
+use crate::output::{Output, items, named};
 use crate::running::Running;
 use crate::target::Target;
 use crate::terminal::Progress;
@@ -44,11 +44,26 @@ fn check_ready(running: &Running) -> Result<()> {
     check_host(running)?;
     running.ids()?;
     let Some(first) = running.groups().iter().find(|group| group["is_ready"] != true) else {
-        return Ok(());
+        return check_joined(running);
     };
     let all = named("group", &running.ids_where(|group| group["is_ready"] != true));
     let reason = first["stopped"].as_str().map(|reason| format!(": {reason}")).unwrap_or_default();
     Err(Failure::failed(format!("not ready: {all}: {}{reason}", state(first, &running.status))))
+}
+
+/// Fails while this host is to become a voter, because the quorum cannot count on it yet.
+fn check_joined(running: &Running) -> Result<()> {
+    let joining = running.ids_where(|group| !has_role(group));
+    if joining.is_empty() {
+        return Ok(());
+    }
+    let all = named("group", &joining);
+    Err(Failure::failed(format!("not ready: {all}: this host is joining, and does not vote yet")))
+}
+
+fn has_role(group: &Value) -> bool {
+    let own = items(&group["members"]).iter().find(|it| it["member"] == group["member"]);
+    own.is_some_and(|own| own["is_voter"] == true || own["never_votes"] == true)
 }
 
 pub(crate) fn alive(arguments: &Arguments<'_>) -> Result<Output> {
@@ -70,4 +85,23 @@ pub(crate) fn wait_safe_to_stop(arguments: &Arguments<'_>) -> Result<Output> {
         running.call("waiting for the other members", &Call::WaitUntilSafeToStop, &running.ids()?);
     let line = results.failed.is_empty().then(|| "The host can be stopped.".to_owned());
     Ok(results.output(None).lines(line))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_host_that_keeps_up_is_ready_only_in_its_final_role() {
+        let is_ready = |members: Value| {
+            let group = json!({ "group": 1, "member": 4, "is_ready": true, "members": members });
+            let status = json!({ "groups": [group] });
+            let (folder, timeout, unopened) = Default::default();
+            check_ready(&Running { folder, timeout, status, unopened }).is_ok()
+        };
+        assert!(is_ready(json!([{ "member": 4, "is_voter": true }])));
+        assert!(is_ready(json!([{ "member": 4, "never_votes": true }])));
+        assert!(!is_ready(json!([{ "member": 3, "is_voter": true }, { "member": 4 }])));
+        assert!(!is_ready(json!([{ "member": 3, "is_voter": true }])));
+    }
 }

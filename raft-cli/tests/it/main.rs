@@ -7,6 +7,7 @@ mod certificates;
 mod channel;
 mod crashes;
 mod interruptions;
+mod keep;
 mod meaning;
 mod members;
 mod repairs;

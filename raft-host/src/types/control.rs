@@ -12,6 +12,7 @@
 use std::io::{self, Read, Write};
 use std::time::Duration;
 
+use crate::types::address::Address;
 use crate::types::codec::{Put, Take};
 use crate::types::error::{Error, ErrorKind};
 
@@ -25,6 +26,20 @@ const MAX_REQUEST_BYTES: u32 = 8 << 10;
 const MAX_REPLY_BYTES: u32 = 1 << 30;
 #[cfg(unix)]
 const FORMAT: &str = "raftcore-control 1";
+
+/// Checks an address for a call that adds a host. No name is resolved.
+///
+/// # Errors
+/// Returns what is wrong with the address, and how to write it.
+pub fn check_address(address: &str) -> Result<(), String> {
+    Address::parse_reachable(address).map(drop)
+}
+
+/// Whether two texts are spellings of the same address. No name is resolved.
+#[must_use]
+pub fn is_same_address(one: &str, other: &str) -> bool {
+    Address::are_same(one, other)
+}
 
 /// The contents of the contact file: the socket and the secrets for reaching the host that runs on
 /// a data folder. Only users with write access to the folder can read the file.
