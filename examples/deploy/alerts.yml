@@ -6,19 +6,29 @@ groups:
       - record: raftcore_host:certificate_remaining:days
         expr: floor(raftcore_host_certificate_remaining_seconds / 86400)
 
+      # The term is 0 until a host is a member. RaftcoreNotMember reports such a host.
       - alert: RaftcoreNoLeader
-        expr: raftcore_host_has_leader == 0 unless raftcore_host_has_stopped == 1
+        expr: >-
+          raftcore_host_has_leader == 0
+          unless raftcore_host_has_stopped == 1 unless raftcore_host_term == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Group {{ $labels.group }} has no leader: run raftcore status"
 
       - alert: RaftcoreStopped
-        expr: raftcore_host_has_stopped == 1
+        expr: raftcore_host_has_stopped == 1 unless raftcore_host_term == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Group {{ $labels.group }} has stopped: raftcore status says why"
+
+      - alert: RaftcoreNotMember
+        expr: raftcore_host_term == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "This host has not joined group {{ $labels.group }}: raftcore status says why"
 
       # A full disk can have space for a moment, between two attempts at a snapshot.
       - alert: RaftcoreDiskFull
@@ -40,20 +50,24 @@ groups:
           summary: "The {{ $labels.file }} has {{ $value }} days left: renew it"
 
       # A process that fails to start, for example because its data folder is damaged, serves no
-      # metrics.
+      # metrics. `up` ends with the target, as after a planned removal or a pod's new IP address.
       - alert: RaftcoreHostGone
         expr: >-
           max by (job, instance) (last_over_time(raftcore_host_connections[1h]))
           unless max by (job, instance) (raftcore_host_connections)
+          and on (job, instance) up
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} gives no metrics: read the log of its process"
 
+      # A member that the leader has never heard has no last contact, so its health counts instead.
       - alert: RaftcoreMemberSilent
         expr: >-
           raftcore_host_member_last_contact_seconds > 30
           and ignoring (host) raftcore_host_is_leader == 1
+          or (max without (state) (raftcore_host_member_health{state="down"})
+            unless raftcore_host_member_last_contact_seconds)
         for: 2m
         labels: {severity: warning}
         annotations:

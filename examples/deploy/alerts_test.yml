@@ -29,6 +29,28 @@ tests:
             exp_annotations:
               summary: "Group 2 has stopped: raftcore status says why"
 
+  - name: a new pod and an emptied founder wait to be added, and only the founder is
+    interval: 1m
+    input_series:
+      - series: 'raftcore_host_term{group="1",instance="new"}'
+        values: 0x6
+      - series: 'raftcore_host_has_leader{group="1",instance="new"}'
+        values: 0x6
+      - series: 'raftcore_host_term{group="1",instance="founder"}'
+        values: 0x3 7x2
+      - series: 'raftcore_host_has_stopped{group="1",instance="founder"}'
+        values: 1x3 0x2
+    alert_rule_test:
+      - {eval_time: 3m, alertname: RaftcoreNoLeader}
+      - {eval_time: 3m, alertname: RaftcoreStopped}
+      - {eval_time: 3m, alertname: RaftcoreNotMember}
+      - eval_time: 6m
+        alertname: RaftcoreNotMember
+        exp_alerts:
+          - exp_labels: {severity: warning, group: "1", instance: new}
+            exp_annotations:
+              summary: "This host has not joined group 1: raftcore status says why"
+
   - name: a full disk
     interval: 1m
     input_series:
@@ -81,13 +103,21 @@ tests:
               summary: "The certificate has -1 days left: renew it"
       - {eval_time: 4m, alertname: RaftcoreCertificateExpiresNow}
 
-  - name: one host restarts, and another stays away
+  - name: one host restarts, another stays away, and a third is no target any more
     interval: 1m
     input_series:
       - series: 'raftcore_host_connections{instance="a"}'
         values: 2 2 stale 2x9
       - series: 'raftcore_host_connections{instance="b"}'
         values: 2 2 stale
+      - series: 'raftcore_host_connections{instance="c"}'
+        values: 2 2 stale
+      - series: 'up{instance="a"}'
+        values: 1 1 0 1x9
+      - series: 'up{instance="b"}'
+        values: 1 1 0x9
+      - series: 'up{instance="c"}'
+        values: 1 1 0 stale
     alert_rule_test:
       - {eval_time: 3m, alertname: RaftcoreHostGone}
       - eval_time: 5m
@@ -118,6 +148,21 @@ tests:
           - exp_labels: {severity: warning, group: "1", host: "2"}
             exp_annotations:
               summary: "Host 2 is silent in group 1"
+
+  - name: one member was never heard, and another is removed
+    interval: 1m
+    input_series:
+      - series: 'raftcore_host_member_health{group="1",host="4",state="down"}'
+        values: 1x5
+      - series: 'raftcore_host_member_health{group="1",host="5",state="down"}'
+        values: 1 1 stale
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: RaftcoreMemberSilent
+        exp_alerts:
+          - exp_labels: {severity: warning, group: "1", host: "4"}
+            exp_annotations:
+              summary: "Host 4 is silent in group 1"
 
   - name: a host does not open its group
     interval: 1m

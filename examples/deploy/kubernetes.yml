@@ -1,6 +1,17 @@
 # Three members of examples/host/store-axum, for Kubernetes 1.32 or later.
 # docs/src/deployment.md has the steps.
 apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: store-members
+data:
+  # The wanted hosts: one line for each of the StatefulSet's replicas.
+  members: |
+    1=store-1.store-peers:7100
+    2=store-2.store-peers:7100
+    3=store-3.store-peers:7100
+---
+apiVersion: v1
 kind: Service
 metadata:
   name: store-peers
@@ -46,11 +57,14 @@ spec:
   # No member becomes ready alone, so pods must not wait for each other to start.
   podManagementPolicy: Parallel
   minReadySeconds: 5
+  # Never let Kubernetes delete the volumes: a restore and a recovery scale this set to zero.
+  persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain}
   selector:
     matchLabels: {app: store}
   template:
     metadata:
       labels: {app: store}
+      annotations: {kubectl.kubernetes.io/default-container: store}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -78,7 +92,8 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
-            # Use DNS names, because a pod's IP address changes.
+            # The founders. Leave them unchanged when you scale. Use DNS names, because a pod's IP
+            # address changes.
             - name: STORE_MEMBERS
               value: 1=store-1.store-peers:7100,2=store-2.store-peers:7100,3=store-3.store-peers:7100
             # Listen on all interfaces, because the pod's own DNS name may not resolve yet, or may
@@ -121,7 +136,24 @@ spec:
             - {name: data, mountPath: /data}
             # Mount without subPath, so that the pod sees renewed certificates.
             - {name: tls, mountPath: /tls, readOnly: true}
+        # Adds and removes members to match the list, while this pod leads.
+        - name: members
+          # The same image as above.
+          image: store:1
+          command: [raftcore, members, keep, /data/store, /config/members]
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /data, readOnly: true}
+            # Mount without subPath, so that the pod sees a changed list.
+            - {name: config, mountPath: /config, readOnly: true}
       volumes:
+        - name: config
+          configMap: {name: store-members}
         - name: tls
           secret: {secretName: store-tls, defaultMode: 288}  # 0440
   volumeClaimTemplates:

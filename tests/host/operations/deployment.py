@@ -8,24 +8,14 @@ import re
 import shlex
 import shutil
 import signal
-from pathlib import Path
 from string import Template
-from typing import Any
 
 import yaml  # type: ignore[import-untyped, import-not-found, unused-ignore]
 
 from pods import DOMAIN, Network
-from processes import request, wait_until
+from processes import wait_until
+from stateful_set import DEPLOY, HOSTS, StatefulSet, fetch
 from support import REFUSED, ROOT, Case
-
-DEPLOY = ROOT / "examples/deploy"
-HOSTS = (1, 2, 3)
-
-
-def fetch(address: str, method: str, path: str, body: str = "") -> str:
-    status, text = request([address], method, path, body)
-    assert status == 200, f"{method} {path} at {address}: {status} {text}"
-    return text
 
 
 class Alerts(Case):
@@ -45,14 +35,15 @@ class Alerts(Case):
 class Systemd(Case):
     unit = (DEPLOY / "store.service").read_text()
 
-    def test_systemd_accepts_the_unit(self) -> None:
-        unit = self.folder / "store.service"
-        unit.write_text(self.unit.replace("/usr/local/bin", str(ROOT / "target/debug")))
-        done = self.execute("systemd-analyze", "verify", "--man=no", unit)
-        # Also check the output, because systemd reports an unknown key only as a warning. Warnings
-        # about the machine's own units are ignored.
-        self.assertEqual(done.returncode, 0)
-        self.assertNotIn(unit.name, done.stdout + done.stderr)
+    def test_systemd_accepts_the_units(self) -> None:
+        for name in ("store.service", "store-members.service"):
+            unit, text = self.folder / name, (DEPLOY / name).read_text()
+            unit.write_text(text.replace("/usr/local/bin", str(ROOT / "target/debug")))
+            done = self.execute("systemd-analyze", "verify", "--man=no", unit)
+            # Also check the output, because systemd reports an unknown key only as a warning.
+            # Warnings about the machine's own units are ignored.
+            self.assertEqual(done.returncode, 0)
+            self.assertNotIn(name, done.stdout + done.stderr)
 
     def command(self, key: str, env: dict[str, str]) -> list[str]:
         [line] = re.findall(rf"(?m)^{key}=-?/usr/local/bin/(.*)", self.unit)
@@ -65,7 +56,7 @@ class Systemd(Case):
         lines = re.findall(r"(?m)^\w+=.*", (DEPLOY / "store.env").read_text()) + fixed.split()
         return dict(it.split("=", 1) for it in lines) | {"STORE_ID": str(host)}
 
-    def test_the_commands_of_the_systemd_unit_restart_a_member(self) -> None:
+    def test_the_commands_of_the_systemd_units_restart_a_member_and_replace_its_disk(self) -> None:
         network = Network(self)
         network.names.records = {f"db{host}.example.com": f"10.77.0.1{host}" for host in HOSTS}
         machines = {host: network.add_pod(f"10.77.0.1{host}") for host in HOSTS}
@@ -89,22 +80,25 @@ class Systemd(Case):
         start(1)
         succeeds(1, "ExecStartPost")
 
+        unit = (DEPLOY / "store-members.service").read_text().replace("/etc/store", str(DEPLOY))
+        [line] = re.findall(r"(?m)^ExecStart=/usr/local/bin/(.*)", unit)
+        for host in HOSTS:
+            command = line.replace("/var/lib/store", f"{self.folder}/{host}").split()
+            self.cluster.start(f"members-{host}", *machines[host], *command)
+        self.cluster.kill(2)
+        shutil.rmtree(self.folder / "2")
+        start(2)
+        succeeds(2, "ExecStartPost")
+        self.assertEqual(self.cluster.stop("members-2", signal=signal.SIGTERM), [0])
 
-class Kubernetes(Case):
-    def setUp(self) -> None:
-        super().setUp()
-        objects = yaml.safe_load_all((DEPLOY / "kubernetes.yml").read_text())
-        self.objects = {(it["kind"], it["metadata"]["name"]): it["spec"] for it in objects}
-        self.set = self.objects["StatefulSet", "store"]
-        [self.container] = self.set["template"]["spec"]["containers"]
-        self.pods: dict[int, list[str]] = {}
 
+class Kubernetes(StatefulSet):
     def test_the_manifest_follows_the_kubernetes_schemas(self) -> None:
         for version in ("1.32", "1.37"):
             done = self.execute(
                 "kubernetes-validate", "--strict", "-k", version, DEPLOY / "kubernetes.yml"
             )
-            self.assertEqual((done.returncode, done.stdout.count(" passed ")), (0, 4), done)
+            self.assertEqual((done.returncode, done.stdout.count(" passed ")), (0, 5), done)
         labels = self.set["template"]["metadata"]["labels"]
         for spec in self.objects.values():
             self.assertEqual(spec["selector"].get("matchLabels", spec["selector"]), labels)
@@ -113,33 +107,11 @@ class Kubernetes(Case):
         )
         first = self.set["ordinals"]["start"]
         self.assertEqual(tuple(range(first, first + self.set["replicas"])), HOSTS)
-
-    def name(self, host: int) -> str:
-        return f"store-{host}.{self.set['serviceName']}"
-
-    def in_pod(self, host: int, text: str) -> str:
-        """Expands the variables in a Kubernetes manifest value for one pod, and replaces volume
-        paths with the test's folders."""
-        volumes = {"data": self.folder / f"data-{host}", "tls": self.folder / "tls"}
-        for mount in self.container["volumeMounts"]:
-            if Path(text).is_relative_to(mount["mountPath"]):
-                return str(volumes[mount["name"]] / Path(text).relative_to(mount["mountPath"]))
-        return text.replace("$(STORE_ID)", str(host))
-
-    def start(self, host: int, inside: list[str]) -> None:
-        variables = {it["name"]: it.get("value", str(host)) for it in self.container["env"]}
-        env = {name: self.in_pod(host, it) for name, it in variables.items()}
-        command = [self.in_pod(host, word) for word in self.container["command"]]
-        self.pods[host] = inside
-        self.cluster.start(host, *inside, *command, env=env)
-
-    def probe(self, host: int, handler: Any) -> int:
-        command = [self.in_pod(host, word) for word in handler["exec"]["command"]]
-        return self.execute(*self.pods[host], *command).returncode
-
-    def wait_for_probe(self, name: str) -> None:
-        handler = self.container[name]
-        wait_until(name, lambda: all(self.probe(host, handler) == 0 for host in HOSTS))
+        listed = self.config["data"]["members"].split()
+        self.assertEqual(listed, [f"{host}={self.name(host)}:7100" for host in HOSTS])
+        volume = {"name": "config", "configMap": self.config["metadata"]}
+        self.assertIn(volume, self.set["template"]["spec"]["volumes"])
+        self.assertEqual(set(self.set["persistentVolumeClaimRetentionPolicy"].values()), {"Retain"})
 
     def test_cluster_survives_late_dns_and_changed_addresses(self) -> None:
         network = Network(self)
@@ -171,7 +143,7 @@ class Kubernetes(Case):
         # All pods are killed and restarted with new addresses. Two of the old addresses are reused,
         # each by a different member than before.
         names.delay = 0
-        self.cluster.kill(*HOSTS)
+        self.kill(*HOSTS)
         for host in HOSTS:
             self.start(host, pods[host + 1])
         wait_until("a wrong peer", lambda: "not valid for" in self.cluster.log())
@@ -182,7 +154,7 @@ class Kubernetes(Case):
 
         # One pod is deleted and recreated at another address, while the other pods keep running.
         wait_until("preStop", lambda: self.probe(3, self.container["lifecycle"]["preStop"]) == 0)
-        self.assertEqual(self.cluster.stop(3, signal=signal.SIGTERM), [0])
+        self.stop(3)
         fetch(f"{addresses[2]}:8100", "PUT", "/keys/a", "after")
         self.start(3, pods[1])
         names.records[f"{self.name(3)}.{DOMAIN}"] = addresses[1]
@@ -204,59 +176,6 @@ class Kubernetes(Case):
         name = f"{claim['metadata']['name']}-store-1"
         self.assertEqual(volume["persistentVolumeClaim"]["claimName"], name)
 
-    def start_set(self) -> None:
-        """Starts all members, and writes the value "before"."""
-        network = Network(self)
-        for host in HOSTS:
-            self.pods[host] = network.add_pod(f"10.77.0.1{host}")
-            network.names.records[f"{self.name(host)}.{DOMAIN}"] = f"10.77.0.1{host}"
-        certificates = (f"{host}={self.name(host)}" for host in HOSTS)
-        self.must("raftcore", "certs", "init", self.folder / "tls", *certificates)
-        self.play("kubectl scale statefulset store --replicas=3")
-        self.wait_for_probe("readinessProbe")
-        fetch("10.77.0.11:8100", "PUT", "/keys/a", "before")
-
-    def follow(self, heading: str) -> None:
-        """Runs the commands under a heading of the guide's deployment page."""
-        page = (ROOT / "docs/src/deployment.md").read_text().replace("\\\n", "")
-        section = page.split(f"\n### {heading}\n")[1].split("\n#")[0]
-        for block in re.findall(r"(?s)```sh\n(.*?)```", section):
-            for line in block.splitlines():
-                self.play(line)
-
-    def play(self, line: str) -> None:
-        """Stands in for kubectl: pods are processes, and volumes are folders."""
-        match line.split():
-            case ["kubectl", "scale", "statefulset", "store", "--replicas=0"]:
-                running = (host for host in HOSTS if host in self.cluster.running)
-                self.cluster.stop(*running, signal=signal.SIGTERM)
-            case ["kubectl", "scale", "statefulset", "store", "--replicas=3"]:
-                for host in HOSTS:
-                    self.start(host, self.pods[host])
-            case ["kubectl", "delete", "pvc", *claims]:
-                for claim in claims:
-                    shutil.rmtree(self.folder / claim.replace("data-store-", "data-"))
-            case ["kubectl", "rollout", "status", "statefulset", "store"]:
-                self.wait_for_probe("readinessProbe")
-            case ["kubectl", "exec", *words]:
-                *flags, pod = words[: words.index("--")]
-                host = int(pod.split("-")[1])
-                command = [self.in_pod(host, it) for it in words[words.index("--") + 1 :]]
-                self.assertEqual(host in self.cluster.running, not pod.endswith("-tool"), line)
-                if host in self.cluster.running:
-                    probe = self.container["readinessProbe"]
-                    wait_until("readiness", lambda: self.probe(host, probe) == 0)
-                    command = self.pods[host] + command
-                # On a terminal the operator would confirm the prompt, so pass --yes instead.
-                self.shell(" ".join(command + ["--yes"] * ("-it" in flags)))
-            case ["raftcore", *_]:
-                self.shell(line)
-            case _:
-                self.assertRegex(line, r"kubectl (apply|wait|delete pod) ")
-
-    def shell(self, line: str) -> None:
-        self.must("sh", "-c", f"cd {self.folder} && {line}")
-
     def assert_all_vote_and_read(self, value: str) -> None:
         self.wait_for_probe("readinessProbe")
         for host in HOSTS:
@@ -270,7 +189,7 @@ class Kubernetes(Case):
 
     def stop_when_safe(self, host: int) -> None:
         wait_until("preStop", lambda: self.probe(host, self.container["lifecycle"]["preStop"]) == 0)
-        self.cluster.stop(host, signal=signal.SIGTERM)
+        self.stop(host)
 
     def test_the_steps_of_the_guide_restore_a_backup(self) -> None:
         self.start_set()
@@ -283,7 +202,7 @@ class Kubernetes(Case):
     def test_the_steps_of_the_guide_recover_a_lost_quorum(self) -> None:
         self.start_set()
         self.assertEqual(fetch("10.77.0.12:8100", "GET", "/keys/a"), "before")
-        self.cluster.kill(1, 3)
+        self.kill(1, 3)
         self.follow("Stop all hosts")
         self.follow("Recover a lost quorum")
         self.assert_all_vote_and_read("before")

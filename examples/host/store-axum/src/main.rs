@@ -49,9 +49,26 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         .route("/keys/{key}", get(read).put(put).delete(delete))
         .route("/readyz", get(ready))
         .route("/metrics", get(async move || observed.metrics().to_string()))
-        .with_state(store);
-    axum::serve(TcpListener::bind(http).await?, routes).with_graceful_shutdown(stop).await?;
-    Ok(host.close_async().await?)
+        .with_state(store.clone());
+    let server = axum::serve(TcpListener::bind(http).await?, routes).with_graceful_shutdown(stop);
+    let result = tokio::select! {
+        served = server => served.map_err(Into::into),
+        reason = removal(&store) => Err(reason.into()),
+    };
+    host.close_async().await?;
+    result
+}
+
+/// Waits until this host learns that it was removed. It can join again only after a restart, so the
+/// program then exits with a failure code for its supervisor. After any other stop of the group,
+/// the program keeps running, so that an operator can inspect it.
+async fn removal(store: &Group<Store>) -> String {
+    loop {
+        match store.status().stopped {
+            Some(reason) if reason.starts_with("this host was removed") => return reason,
+            _ => tokio::time::sleep(Duration::from_millis(500)).await,
+        }
+    }
 }
 
 /// Returns a future that completes on Ctrl-C or on SIGTERM, which systemd and Kubernetes send to

@@ -1,0 +1,228 @@
+"""Tests that the deployment keeps its members. No test here adds or removes one by hand."""
+
+import http.client
+import itertools
+import json
+import os
+import shutil
+import signal
+import threading
+import time
+from collections.abc import Iterable
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import Any
+
+from processes import PATIENCE_SECONDS, wait_until
+from stateful_set import HOSTS, StatefulSet, fetch
+
+FIVE = (1, 2, 3, 4, 5)
+
+
+class Writer(threading.Thread):
+    """Writes new keys through the pods in turn, and records those that were acknowledged."""
+
+    def __init__(self) -> None:
+        super().__init__(daemon=True)
+        self.acknowledged: list[int] = []
+        self.ended = threading.Event()
+        self.start()
+
+    def run(self) -> None:
+        for key, host in enumerate(itertools.cycle(FIVE)):
+            if self.ended.wait(0.02):
+                return
+            link = http.client.HTTPConnection(f"10.77.0.1{host}:8100", timeout=1)
+            with suppress(OSError, http.client.HTTPException), closing(link):
+                link.request("GET", "/readyz")
+                if json.load(link.getresponse())["is_ready"]:
+                    link.request("PUT", f"/keys/{key}", str(key))
+                    if link.getresponse().status == 200:
+                        self.acknowledged.append(key)
+
+    def wait_for_more(self) -> None:
+        before = len(self.acknowledged)
+        wait_until("more writes", lambda: len(self.acknowledged) >= before + 5)
+
+    def close(self) -> None:
+        self.ended.set()
+        self.join()
+
+
+class KeptSet(StatefulSet):
+    def setUp(self) -> None:
+        super().setUp()
+        self.start_set()
+        certificates = (f"{host}={self.name(host)}" for host in (4, 5))
+        self.must("raftcore", "certs", "add", self.folder / "tls", *certificates)
+
+    def list_of(self, hosts: Iterable[int]) -> str:
+        return "".join(f"{host}={self.name(host)}:7100\n" for host in hosts)
+
+    def list_everywhere(self, hosts: tuple[int, ...]) -> None:
+        for host in FIVE:
+            self.give_list(host, self.list_of(hosts))
+
+    def succeeds(self, host: int, command: str, *arguments: object) -> str:
+        """Runs the tool in a pod. Returns its output, which is empty after a failure."""
+        words = ("raftcore", *command.split(), self.in_pod(host, "/data/store"), *arguments)
+        done = self.execute(*self.pods[host], *words)
+        return done.stdout if done.returncode == 0 else ""
+
+    def status(self, host: int) -> Any:
+        def groups() -> Any:
+            status = json.loads(self.succeeds(host, "status", "--json") or "{}")
+            return status.get("is_running") and status["groups"]
+
+        return wait_until("a status", groups)[0]
+
+    def leader(self) -> int:
+        def leaders() -> list[int]:
+            return [host for host in self.running() if self.status(host)["leader"] == host]
+
+        return wait_until("a leader", leaders)[0]
+
+    def members(self) -> Any:
+        return self.status(self.leader())["members"]
+
+    def wait_for_voters(self, hosts: tuple[int, ...]) -> None:
+        def roles() -> list[tuple[int, bool]]:
+            return sorted(
+                (it["host"], it["is_voter"] and not it["is_lost"]) for it in self.members()
+            )
+
+        wait_until(f"the voters {hosts}", lambda: roles() == [(host, True) for host in hosts])
+        self.wait_for_probe("readinessProbe")
+
+    def printed_by_sidecars(self) -> str:
+        return self.cluster.log(*(it for it in self.cluster.log_files if "sidecar" in str(it)))
+
+
+class Scaling(KeptSet):
+    def test_hosts_come_go_and_lose_their_disks_under_a_writer(self) -> None:
+        writer = self.enterContext(closing(Writer()))
+        for step in (self.grow, self.shrink, self.return_on_old_volumes):
+            step()
+            writer.wait_for_more()
+        # Like a rolling update, wait for nothing but readiness. Take the leader whenever possible.
+        left = set(FIVE)
+        while left:
+            host = leader if (leader := self.leader()) in left else min(left)
+            left.remove(host)
+            self.empty_disk(host)
+            began = time.monotonic()
+            self.assertTrue(self.succeeds(host, "ready", "--wait", "--timeout", 300))
+            print(f"host {host} voted again after {time.monotonic() - began:.1f} s")
+            status = self.status(host)
+            [own] = (it for it in status["members"] if it["member"] == status["member"])
+            self.assertTrue(own["is_voter"])
+        writer.wait_for_more()
+        self.kill_leader_during_a_change()
+        writer.wait_for_more()
+        writer.close()
+        for key, host in zip(writer.acknowledged, itertools.cycle(FIVE)):
+            self.assertEqual(fetch(f"10.77.0.1{host}:8100", "GET", f"/keys/{key}"), str(key))
+        wait_until("equal states", lambda: self.succeeds(1, "verify"))
+        print(f"{self.printed_by_sidecars()}{len(writer.acknowledged)} writes were kept")
+
+    def grow(self) -> None:
+        for host in (4, 5):
+            self.give_list(host, self.list_of(FIVE))
+        self.scale(5)
+        # The leader does not have the new list yet. The alerts know a waiting pod by its term.
+        self.assertIn('_term{group="1"} 0\n', fetch("10.77.0.14:8100", "GET", "/metrics"))
+        self.list_everywhere(FIVE)
+        self.wait_for_voters(FIVE)
+
+    def shrink(self) -> None:
+        self.list_everywhere(HOSTS)
+        began = time.monotonic()
+        self.scale(3)
+        self.wait_for_voters(HOSTS)
+        self.assertGreater(time.monotonic() - began, 59)
+
+    def return_on_old_volumes(self) -> None:
+        """Host 4 returns after it was added again, and host 5 before."""
+        self.list_everywhere((*HOSTS, 4))
+        wait_until("host 4", lambda: all(len(self.status(it)["members"]) == 4 for it in HOSTS))
+        self.scale(5)
+        self.assertEqual(self.cluster.stop(5), [1])  # This only waits: the store reads no input.
+        self.assertIn("was removed", self.cluster.log(5))
+        self.start_store(5)
+        self.list_everywhere(FIVE)
+        self.wait_for_voters(FIVE)
+
+    def empty_disk(self, host: int) -> None:
+        self.kill(host)
+        shutil.rmtree(self.folder / f"data-{host}")
+        self.start(host, self.pods[host])
+
+    def kill_leader_during_a_change(self) -> None:
+        """Kills the leader as soon as it has added an emptied host again. The replacement takes
+        several more steps, which begin with the leader's next tick."""
+        self.wait_for_voters(FIVE)
+        leader = self.leader()
+        before = self.printed_by_sidecars().count("was added again")
+        self.empty_disk(leader % 5 + 1)
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while self.printed_by_sidecars().count("was added again") == before:
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.002)
+        self.kill(leader)
+        self.wait_for_voters(FIVE)
+        self.start(leader, self.pods[leader])
+        self.wait_for_probe("readinessProbe")
+
+
+class Lists(KeptSet):
+    sidecar_options = ("--gone-after", "2")
+
+    def lead_until(self, host: int, warning: str) -> None:
+        """Lets a host lead until its sidecar has warned, and then for several more looks."""
+
+        def has_warned() -> bool:
+            is_leader = self.succeeds(host, "leader transfer", host)
+            return bool(is_leader) and warning in self.cluster.log(f"sidecar-{host}")
+
+        wait_until(warning, has_warned)
+        time.sleep(4)
+
+    def test_lists_that_differ_cause_no_circle_of_changes(self) -> None:
+        self.give_list(4, "")
+        self.scale(4)
+        self.give_list(1, self.list_of((1, 2, 3, 4)))
+        self.give_list(3, self.list_of((3,)))
+        self.lead_until(1, "Host 4 at")
+        self.wait_for_voters((1, 2, 3, 4))
+        self.lead_until(2, "host 4 is in contact but not listed")
+        self.lead_until(3, "host 1 is in contact but not listed")
+        self.lead_until(4, "the list lacks this host")
+        self.lead_until(1, "")
+        self.assertEqual([it["member"] for it in self.members()], [1, 2, 3, 4])
+        self.assertEqual(self.printed_by_sidecars().count("was added"), 1)
+
+    def test_the_list_of_another_cluster_changes_nothing(self) -> None:
+        for host in HOSTS:
+            self.give_list(host, self.list_of((1, 2, 4)).replace("store", "other"))
+        self.kill(3)
+        self.lead_until(1, f"the list lacks this host as 1={self.name(1)}:7100")
+        self.assertEqual([it["member"] for it in self.members()], [1, 2, 3])
+        # With this cluster's names, the same list removes host 3 and adds host 4.
+        self.list_everywhere((1, 2, 4))
+        self.start(4, self.pods[4])
+        self.wait_for_voters((1, 2, 4))
+
+    def test_a_lost_quorum_stays_lost_and_the_sidecar_ends_on_sigterm(self) -> None:
+        self.kill(2, 3)
+        for host in (2, 3):
+            shutil.rmtree(self.folder / f"data-{host}")
+        self.scale(3)
+        wait_until("the cause", lambda: "stopped on this host" in self.cluster.log("sidecar-2"))
+        wait_until("no leader", lambda: self.status(1)["leader"] is None)
+        time.sleep(4)
+        self.assertEqual([self.status(host)["member"] for host in HOSTS], [1, 0, 0])
+        self.assertIn('_term{group="1"} 0\n', fetch("10.77.0.12:8100", "GET", "/metrics"))
+
+        parent = self.cluster["sidecar-1"].pid
+        os.kill(int(Path(f"/proc/{parent}/task/{parent}/children").read_text()), signal.SIGTERM)
+        self.assertEqual(self.cluster.stop("sidecar-1"), [0])

@@ -1,0 +1,146 @@
+"""Stands in for Kubernetes, and runs the commands of examples/deploy/kubernetes.yml."""
+
+import re
+import shutil
+import signal
+from pathlib import Path
+from typing import Any
+
+import yaml  # type: ignore[import-untyped, import-not-found, unused-ignore]
+
+from pods import DOMAIN, Network
+from processes import request, wait_until
+from support import ROOT, Case
+
+DEPLOY = ROOT / "examples/deploy"
+HOSTS = (1, 2, 3)
+
+
+def fetch(address: str, method: str, path: str, body: str = "") -> str:
+    status, text = request([address], method, path, body)
+    assert status == 200, f"{method} {path} at {address}: {status} {text}"
+    return text
+
+
+class StatefulSet(Case):
+    sidecar_options: tuple[str, ...] = ()
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.config, *objects = yaml.safe_load_all((DEPLOY / "kubernetes.yml").read_text())
+        self.objects = {(it["kind"], it["metadata"]["name"]): it["spec"] for it in objects}
+        self.set = self.objects["StatefulSet", "store"]
+        self.container, self.sidecar = self.set["template"]["spec"]["containers"]
+        self.pods: dict[int, list[str]] = {}
+        for host in HOSTS:
+            self.give_list(host, self.config["data"]["members"])
+
+    def name(self, host: int) -> str:
+        return f"store-{host}.{self.set['serviceName']}"
+
+    def running(self) -> list[int]:
+        return [host for host in self.pods if host in self.cluster.running]
+
+    def give_list(self, host: int, text: str) -> None:
+        """Updates the ConfigMap's volume in one pod."""
+        volume = self.folder / f"config-{host}"
+        volume.mkdir(exist_ok=True)
+        (volume / "new").write_text(text)
+        (volume / "new").replace(volume / "members")
+
+    def in_pod(self, host: int, text: str, container: Any = None) -> str:
+        """Expands the variables in a Kubernetes manifest value for one pod, and replaces volume
+        paths with the test's folders."""
+        volumes = {"data": f"data-{host}", "config": f"config-{host}", "tls": "tls"}
+        for mount in (container or self.container)["volumeMounts"]:
+            if Path(text).is_relative_to(mount["mountPath"]):
+                inner = Path(text).relative_to(mount["mountPath"])
+                return str(self.folder / volumes[mount["name"]] / inner)
+        return text.replace("$(STORE_ID)", str(host))
+
+    def start(self, host: int, inside: list[str]) -> None:
+        """Starts a pod. As in a container, its sidecar is process 1, on a read-only volume."""
+        self.pods[host] = inside
+        volume = self.folder / f"data-{host}"
+        volume.mkdir(exist_ok=True)
+        contained = ["unshare", "--mount", "--pid", "--kill-child", "sh", "-c"]
+        contained += ['mount --bind -o ro "$0" "$0" && exec "$@" >&2', str(volume)]
+        command = [self.in_pod(host, word, self.sidecar) for word in self.sidecar["command"]]
+        self.cluster.start(f"sidecar-{host}", *inside, *contained, *command, *self.sidecar_options)
+        self.start_store(host)
+
+    def start_store(self, host: int) -> None:
+        variables = {it["name"]: it.get("value", str(host)) for it in self.container["env"]}
+        env = {name: self.in_pod(host, it) for name, it in variables.items()}
+        command = [self.in_pod(host, word) for word in self.container["command"]]
+        self.cluster.start(host, *self.pods[host], *command, env=env)
+
+    def stop(self, *hosts: int) -> None:
+        self.cluster.kill(*(f"sidecar-{host}" for host in hosts))
+        self.assertEqual(self.cluster.stop(*hosts, signal=signal.SIGTERM), [0] * len(hosts))
+
+    def kill(self, *hosts: int) -> None:
+        self.cluster.kill(*hosts, *(f"sidecar-{host}" for host in hosts))
+
+    def probe(self, host: int, handler: Any) -> int:
+        command = [self.in_pod(host, word) for word in handler["exec"]["command"]]
+        return self.execute(*self.pods[host], *command).returncode
+
+    def wait_for_probe(self, name: str) -> None:
+        handler = self.container[name]
+        wait_until(name, lambda: all(self.probe(host, handler) == 0 for host in self.running()))
+
+    def start_set(self) -> None:
+        """Starts three members in a network for five, and writes the value "before"."""
+        network = Network(self)
+        for host in range(1, 6):
+            self.pods[host] = network.add_pod(f"10.77.0.1{host}")
+            network.names.records[f"{self.name(host)}.{DOMAIN}"] = f"10.77.0.1{host}"
+        certificates = (f"{host}={self.name(host)}" for host in HOSTS)
+        self.must("raftcore", "certs", "init", self.folder / "tls", *certificates)
+        self.scale(3)
+        self.wait_for_probe("readinessProbe")
+        fetch("10.77.0.11:8100", "PUT", "/keys/a", "before")
+
+    def scale(self, replicas: int) -> None:
+        self.stop(*(host for host in self.running() if host > replicas))
+        for host in range(1, replicas + 1):
+            if host not in self.running():
+                self.start(host, self.pods[host])
+
+    def follow(self, heading: str) -> None:
+        """Runs the commands under a heading of the guide's deployment page."""
+        page = (ROOT / "docs/src/deployment.md").read_text().replace("\\\n", "")
+        section = page.split(f"\n### {heading}\n")[1].split("\n#")[0]
+        for block in re.findall(r"(?s)```sh\n(.*?)```", section):
+            for line in block.splitlines():
+                self.play(line)
+
+    def play(self, line: str) -> None:
+        """Stands in for kubectl: pods are processes, and volumes are folders."""
+        match line.split():
+            case ["kubectl", "scale", "statefulset", "store", replicas]:
+                self.scale(int(replicas.removeprefix("--replicas=")))
+            case ["kubectl", "delete", "pvc", *claims]:
+                for claim in claims:
+                    shutil.rmtree(self.folder / claim.replace("data-store-", "data-"))
+            case ["kubectl", "rollout", "status", "statefulset", "store"]:
+                self.wait_for_probe("readinessProbe")
+            case ["kubectl", "exec", *words]:
+                *flags, pod = words[: words.index("--")]
+                host = int(pod.split("-")[1])
+                command = [self.in_pod(host, it) for it in words[words.index("--") + 1 :]]
+                self.assertEqual(host in self.cluster.running, not pod.endswith("-tool"), line)
+                if host in self.cluster.running:
+                    probe = self.container["readinessProbe"]
+                    wait_until("readiness", lambda: self.probe(host, probe) == 0)
+                    command = self.pods[host] + command
+                # On a terminal the operator would confirm the prompt, so pass --yes instead.
+                self.shell(" ".join(command + ["--yes"] * ("-it" in flags)))
+            case ["raftcore", *_]:
+                self.shell(line)
+            case _:
+                self.assertRegex(line, r"kubectl (apply|wait|delete pod) ")
+
+    def shell(self, line: str) -> None:
+        self.must("sh", "-c", f"cd {self.folder} && {line}")
