@@ -23,6 +23,14 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} has stopped: raftcore status says why"
 
+      # Hosts that wait are all that is left, so nobody can add them.
+      - alert: RaftcoreNoMemberRuns
+        expr: max by (job, group) (raftcore_host_term) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No member of group {{ $labels.group }} runs: run raftcore status"
+
       - alert: RaftcoreNotMember
         expr: raftcore_host_term == 0
         for: 5m

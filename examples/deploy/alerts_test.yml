@@ -51,6 +51,22 @@ tests:
             exp_annotations:
               summary: "This host has not joined group 1: raftcore status says why"
 
+  - name: a host waits to be added, and then the last member ends
+    interval: 1m
+    input_series:
+      - series: 'raftcore_host_term{group="1",instance="a"}'
+        values: 0x6
+      - series: 'raftcore_host_term{group="1",instance="b"}'
+        values: 7x3 stale
+    alert_rule_test:
+      - {eval_time: 3m, alertname: RaftcoreNoMemberRuns}
+      - eval_time: 5m
+        alertname: RaftcoreNoMemberRuns
+        exp_alerts:
+          - exp_labels: {severity: critical, group: "1"}
+            exp_annotations:
+              summary: "No member of group 1 runs: run raftcore status"
+
   - name: a full disk
     interval: 1m
     input_series:

@@ -117,7 +117,7 @@ class Scaling(KeptSet):
             [own] = (it for it in status["members"] if it["member"] == status["member"])
             self.assertTrue(own["is_voter"])
         writer.wait_for_more()
-        self.kill_leader_during_a_change()
+        wait_until("a kill during a change", self.kill_leader_during_a_change)
         writer.wait_for_more()
         writer.close()
         for key, host in zip(writer.acknowledged, itertools.cycle(FIVE)):
@@ -136,6 +136,8 @@ class Scaling(KeptSet):
 
     def shrink(self) -> None:
         self.list_everywhere(HOSTS)
+        hook = self.container["lifecycle"]["preStop"]
+        wait_until("preStop", lambda: all(self.probe(host, hook) == 0 for host in (4, 5)))
         began = time.monotonic()
         self.scale(3)
         self.wait_for_voters(HOSTS)
@@ -157,21 +159,27 @@ class Scaling(KeptSet):
         shutil.rmtree(self.folder / f"data-{host}")
         self.start(host, self.pods[host])
 
-    def kill_leader_during_a_change(self) -> None:
-        """Kills the leader as soon as it has added an emptied host again. The replacement takes
-        several more steps, which begin with the leader's next tick."""
+    def kill_leader_during_a_change(self) -> bool:
+        """Kills the leader as soon as it has added an emptied host again, which begins a change of
+        several steps. Returns whether the next leader found that change unfinished."""
         self.wait_for_voters(FIVE)
         leader = self.leader()
+        host = leader % 5 + 1
+        newest = max(it["member"] for it in self.members())
         before = self.printed_by_sidecars().count("was added again")
-        self.empty_disk(leader % 5 + 1)
+        self.empty_disk(host)
         deadline = time.monotonic() + PATIENCE_SECONDS
         while self.printed_by_sidecars().count("was added again") == before:
             self.assertLess(time.monotonic(), deadline)
             time.sleep(0.002)
-        self.kill(leader)
+        # The emptied host is killed too, so that the change cannot end before it is examined.
+        self.kill(leader, host)
+        was_finished = any(it["member"] > newest and it["is_voter"] for it in self.members())
+        self.start(host, self.pods[host])
         self.wait_for_voters(FIVE)
         self.start(leader, self.pods[leader])
         self.wait_for_probe("readinessProbe")
+        return not was_finished
 
 
 class Lists(KeptSet):

@@ -31,8 +31,10 @@ const PAUSE_PER_GROUP: Duration = Duration::from_millis(4);
 const PAUSE_AFTER_CALL: Duration = Duration::from_millis(100);
 /// The time until a change is tried again, if it is still needed.
 const RETRY: Duration = Duration::from_secs(5);
-/// The same for a member that was added again. The group remembers that, and waits for the host.
-const RETRY_ADDED_AGAIN: Duration = Duration::from_secs(60);
+/// The same after a lost member was added again. The group remembers that, and waits for the host.
+const RETRY_LOST: Duration = Duration::from_secs(60);
+/// The same after an address was corrected. If the host then announces another, the host wins.
+const RETRY_MOVED: Duration = Duration::from_secs(24 * 60 * 60);
 
 pub(crate) fn keep(arguments: &Arguments<'_>) -> Result<Output> {
     if cfg!(windows) {
@@ -66,9 +68,7 @@ struct Led {
 struct Attempt {
     change: Change,
     retry_at: Instant,
-    /// What to report as long as the change is needed.
-    warning: Option<String>,
-    is_done: bool,
+    error: Option<String>,
 }
 
 impl Keeper {
@@ -134,6 +134,9 @@ impl Keeper {
         list: Option<&List>,
         now: Instant,
     ) -> Vec<(u64, Change)> {
+        if list.is_none() {
+            self.warnings.keep_last();
+        }
         let mut before = std::mem::take(&mut self.led);
         let mut due = Vec::new();
         for group in groups.iter().filter(|group| group["leader"] == group["host"]) {
@@ -152,7 +155,7 @@ impl Keeper {
             led.attempts.retain(|_, it| now < it.retry_at || plan.changes.contains(&it.change));
             for change in plan.changes {
                 let attempt = led.attempts.get(&change.host).filter(|it| it.change == change);
-                plan.warnings.extend(attempt.and_then(|it| it.warning.clone()));
+                plan.warnings.extend(attempt.and_then(|it| it.error.clone()));
                 due.push((attempt.map(|it| it.retry_at), id, change));
             }
             plan.warnings.into_iter().for_each(|warning| self.warnings.add(Some(id), warning));
@@ -174,20 +177,18 @@ impl Keeper {
     ) -> bool {
         let Some(led) = self.led.get_mut(&group) else { return false };
         let host = change.host;
-        let is_done = failure.is_none();
-        let is_added_again = is_done && matches!(change.cause, Cause::Lost | Cause::Moved);
-        let was_done = led.attempts.get(&host).is_some_and(|it| it.is_done && it.change == *change);
         let action = if change.cause == Cause::Gone { "removing" } else { "adding" };
-        let warning = match failure {
-            Some(failure) => Some(format!("{action} host {host}: {}", failure.message)),
-            None => (is_added_again && was_done).then(|| {
-                format!("host {host} was added again, but has not joined: see `raftcore status`")
-            }),
+        let error = failure.map(|failure| format!("{action} host {host}: {}", failure.message));
+        error.iter().for_each(|error| self.warnings.add(Some(group), error.clone()));
+        let before = led.attempts.get(&host);
+        let was_done = before.is_some_and(|it| it.error.is_none() && it.change == *change);
+        let (has_changed, pause) = match change.cause {
+            _ if error.is_some() => (false, RETRY),
+            Cause::New | Cause::Gone => (true, RETRY),
+            Cause::Lost => (!was_done, RETRY_LOST),
+            Cause::Moved => (true, RETRY_MOVED),
         };
-        warning.iter().for_each(|warning| self.warnings.add(Some(group), warning.clone()));
-        let has_changed = warning.is_none();
-        let retry_at = now + if is_added_again { RETRY_ADDED_AGAIN } else { RETRY };
-        led.attempts.insert(host, Attempt { change: change.clone(), retry_at, warning, is_done });
+        led.attempts.insert(host, Attempt { change: change.clone(), retry_at: now + pause, error });
         has_changed
     }
 }

@@ -37,25 +37,27 @@ pub(super) struct Plan {
 pub(super) struct Watch {
     /// The end of the log at the first look. Until that is applied, the members may be outdated.
     first_last: u64,
-    /// For each member number: since when the member was down at every look.
-    down_since: BTreeMap<u64, Instant>,
+    /// For each member number and its health: since when every look has shown that health.
+    since: BTreeMap<(u64, String), Instant>,
     gone_after: Duration,
 }
 
 impl Watch {
     pub(super) fn new(group: &Value, gone_after: Duration) -> Self {
-        Self { first_last: number(group, "last"), down_since: BTreeMap::new(), gone_after }
+        Self { first_last: number(group, "last"), since: BTreeMap::new(), gone_after }
     }
 
     pub(super) fn observe(&mut self, group: &Value, now: Instant) {
-        let down = items(&group["members"]).iter().filter(|member| is_down(member));
-        let since = |member| (member, self.down_since.get(&member).copied().unwrap_or(now));
-        self.down_since = down.map(|member| since(number(member, "member"))).collect();
+        let before = std::mem::take(&mut self.since);
+        for health in items(&group["members"]).iter().map(health_of) {
+            let since = before.get(&health).copied().unwrap_or(now);
+            self.since.insert(health, since);
+        }
     }
 
-    fn is_gone(&self, member: &Value, now: Instant) -> bool {
-        let since = self.down_since.get(&number(member, "member"));
-        since.is_some_and(|since| now - *since >= self.gone_after)
+    /// Whether the member's health has been the same for `gone_after`.
+    fn has_lasted(&self, member: &Value, now: Instant) -> bool {
+        self.since.get(&health_of(member)).is_some_and(|since| now - *since >= self.gone_after)
     }
 
     pub(super) fn plan(&self, group: &Value, list: &List, now: Instant) -> Plan {
@@ -75,14 +77,14 @@ impl Watch {
         for (&host, address) in list {
             match hosts.remove(&host).unwrap_or_default()[..] {
                 [] => plan.add(host, address, None, Cause::New),
-                [member] => plan.keep(member, address, self.is_gone(member, now)),
+                [member] => plan.keep(member, address, self.has_lasted(member, now)),
                 _ => {}
             }
         }
         // Only the hosts that are not listed are left.
         let are_all_down = hosts.values().flatten().all(|member| is_down(member));
         for (host, members) in hosts {
-            if are_all_down && members.iter().all(|member| self.is_gone(member, now)) {
+            if are_all_down && members.iter().all(|member| self.has_lasted(member, now)) {
                 let call = Call::RemoveMember(host);
                 plan.changes.push(Change { host, member: None, cause: Cause::Gone, call });
             } else if !members.iter().all(|member| is_down(member)) {
@@ -102,7 +104,7 @@ impl Watch {
 }
 
 impl Plan {
-    fn keep(&mut self, member: &Value, listed: &str, is_gone: bool) {
+    fn keep(&mut self, member: &Value, listed: &str, has_lasted: bool) {
         let host = number(member, "host");
         // A founder has no address until it has announced one.
         let address = member["address"].as_str().unwrap_or_default();
@@ -117,11 +119,14 @@ impl Plan {
         } else if has_moved {
             self.warnings.push(format!(
                 "host {host} is listed at {listed}, but is a member at {address}: correct the \
-                 list, or restart the host with the listed address"
+                 list, or start the host there. If it runs there, run `raftcore members add`"
             ));
-        } else if is_gone && !has_joined {
+        }
+        if has_lasted && (!has_joined || member["is_lost"] == true) {
+            let health = cell(&member["health"]);
             self.warnings.push(format!(
-                "host {host} has not joined: start it at {listed}, or see `raftcore status`"
+                "host {host} has not joined, and its health is `{health}`: see `raftcore status` \
+                 here and on that host"
             ));
         }
     }
@@ -150,6 +155,10 @@ fn check_own_address(group: &Value, list: &List) -> Result<(), String> {
         address => format!("the list lacks this host as {host}={address}"),
     };
     Err(format!("nothing is changed, because {cause}"))
+}
+
+fn health_of(member: &Value) -> (u64, String) {
+    (number(member, "member"), cell(&member["health"]))
 }
 
 fn is_down(member: &Value) -> bool {

@@ -36,6 +36,11 @@ impl Warnings {
         self.current.insert((warning, group));
     }
 
+    /// For a look that cannot tell which warnings still hold, so that none is printed again.
+    pub(super) fn keep_last(&mut self) {
+        self.current.extend(self.last.iter().cloned());
+    }
+
     /// Ends a look. Returns a line for each warning that the last look did not have.
     pub(super) fn take_new(&mut self) -> Vec<String> {
         let mut new: BTreeMap<&str, Vec<u64>> = BTreeMap::new();

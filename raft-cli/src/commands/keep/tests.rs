@@ -176,6 +176,25 @@ fn only_a_joining_member_gets_the_listed_address_and_keeps_its_role() {
 }
 
 #[test]
+fn a_joining_host_that_insists_on_its_address_is_added_once_and_reported_once() {
+    let mut scene = Scene::new();
+    scene.member(3)["is_voter"] = false.into();
+    scene.set_health(3, "not_running");
+    assert_eq!(scene.run("1=h1:7, 2=h2:7, 3=alias:7", 300), [add(3, "alias:7")]);
+    scene.assert_printed(&["Moved", "has not joined, and its health is `not_running`"]);
+}
+
+#[test]
+fn an_edit_of_the_list_repeats_no_warning() {
+    let mut scene = Scene::new();
+    scene.run(TWO, 3);
+    scene.keeper.next_changes(std::slice::from_ref(&scene.group), None, scene.now);
+    scene.keeper.warnings.take_new();
+    scene.run(TWO, 3);
+    scene.assert_printed(&["host 3 is in contact"]);
+}
+
+#[test]
 fn failing_calls_are_reported_once_and_hold_up_no_other() {
     let mut scene = Scene::new();
     let list = format!("{THREE}, 8=h8:7, 9=h9:7");
