@@ -17,9 +17,10 @@ from ._host.native import At, _is_in_callback
 from ._host.sqlite import files, migrations
 from ._host.sqlite.connection import GuardedConnection
 from ._host.sqlite.errors import rejection_reason
+from ._host.sqlite.importing import steps
 from ._host.state_machine import StateMachine
 
-__all__ = ["Database"]
+__all__ = ["Database", "import_file"]
 
 _MISSING = ("no such table", "no such column", "table ")
 
@@ -201,6 +202,33 @@ class Database(StateMachine):
         self._raftcore_migrate(1)
 
 
+def import_file(
+    source: str | PathLike[str],
+    database: Callable[[Path], Database],
+    backup: str | PathLike[str],
+    *,
+    group: int = 1,
+) -> None:
+    """Write the SQLite file `source` as the new file `backup`, for `restore_backup`.
+
+    `database` is your subclass of Database, or a function that creates one for a given path. Its
+    first migration must create the file's schema, and the file stands for that migration's result.
+    An export of a Database keeps its version instead. `group` is the `id` of `Host.group`.
+
+    `source` stays unchanged. The backup has all that was committed before the call, also in a WAL.
+    The backup's folder needs room for four copies of the file during the call.
+
+    Raises ValueError with the cause if members could not use the file, FileExistsError if `backup`
+    exists, and OSError if a disk fails or is full. A call that fails leaves no backup.
+    """
+    if not callable(database):
+        raise TypeError(
+            "argument 'database' must be your subclass of Database, not an instance of "
+            f"{type(database).__name__}"
+        )
+    steps.run(Path(source), database, Path(backup), group)
+
+
 def _try_upgrade(database: Database) -> None:
     migrations.try_on_rows(database._raftcore_db, database.migrations, database._raftcore_version)
 
@@ -210,5 +238,6 @@ def _check_is_ours(path: Path) -> None:
         names = db.execute("SELECT name FROM sqlite_master").fetchall()
     if names and ("raft_mark",) not in names:
         raise ValueError(
-            f"{path} has data that is not replicated: use a new file, and load the data by commands"
+            f"{path} has data that is not replicated: use a new file, and load the data by "
+            "commands or with raftcore.sqlite.import_file"
         )

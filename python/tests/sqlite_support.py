@@ -1,7 +1,7 @@
 """Shared by the tests of `raftcore.sqlite`."""
 
 import sqlite3
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 
 import raftcore as raft
 from raftcore.sqlite import Database
@@ -47,6 +47,31 @@ def started(folder, kind=Scripted):
         raft.Host(folder / "log", id=1, members={1: "127.0.0.1:0"}) as host,
     ):
         yield host.group(machine)
+
+
+@contextmanager
+def restored(backup, kind, count=1, id=1):
+    """Start a cluster beside the backup, and yield each member's group."""
+    # Child processes import this module too, and need no pytest.
+    from conftest import free_addresses
+
+    folder, members = backup.with_name("cluster"), free_addresses(count)
+    raft.restore_backup(backup, folder / "log-1", id=1, members=members)
+    with ExitStack() as stack:
+        groups = []
+        for member in members:
+            machine = stack.enter_context(kind(folder / f"db-{member}"))
+            host = raft.Host(folder / f"log-{member}", id=member, members=members, timeout=120)
+            groups.append(stack.enter_context(host).group(machine, id=id))
+        for member in members:
+            groups[0].wait_until_voter(member)
+        yield groups
+
+
+def write_file(path, script):
+    with closing(sqlite3.connect(path)) as db:
+        db.executescript(f"PRAGMA synchronous = OFF; {script}")
+    return path
 
 
 def simulate(folder, kinds, **options):

@@ -1,0 +1,1 @@
+"""Turns an existing SQLite file into a backup: `raftcore.sqlite.import_file`."""

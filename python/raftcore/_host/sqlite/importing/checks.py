@@ -1,0 +1,127 @@
+"""Finds what in an imported file would stop the members later, or make them diverge."""
+
+from __future__ import annotations
+
+import re
+import sqlite3
+from collections.abc import Generator
+from contextlib import contextmanager
+
+from ...._errors import Rejected
+from .. import errors
+from ..connection import GuardedConnection
+
+# The program's own tables, indexes, views and triggers. Each kind comes after those that it needs.
+OBJECTS = """
+    SELECT CAST(type AS TEXT), CAST(name AS TEXT), CAST(sql AS TEXT) FROM sqlite_master
+    WHERE name NOT GLOB 'sqlite_*' AND name NOT IN ('raft_mark', 'raft_migrations')
+    ORDER BY type != 'table', type = 'trigger', name
+"""
+_VIRTUAL = "CREATE VIRTUAL TABLE"
+_FULL_TEXT = re.compile(rf"{_VIRTUAL}.*?\bUSING\W+fts([345])\b", re.IGNORECASE | re.DOTALL)
+_ADDED_BY_SUBCLASS = re.compile("(no such|unknown) (function|collation|module|tokenizer)")
+
+
+class Unsuitable(Exception):
+    """Why the file cannot be imported, and what to do about it."""
+
+
+def damaged(detail: object) -> Unsuitable:
+    return Unsuitable(f"it is damaged ({detail}): use an intact copy, or `sqlite3 FILE .recover`")
+
+
+def texts(db: GuardedConnection, sql: str, *values: object) -> list[tuple[str, ...]]:
+    """Run a query whose columns are all texts."""
+    return [tuple(it.decode(errors="replace") for it in row) for row in db._query(sql, *values)]
+
+
+@contextmanager
+def blaming(subject: str) -> Generator[None]:
+    """Report an error of SQLite or of our rules as the fault of this part of the file."""
+    try:
+        yield
+    except (sqlite3.Error, Rejected) as error:
+        if errors.is_fault_of_machine(error):
+            raise
+        cure = "or drop that from a copy of the file"
+        if _ADDED_BY_SUBCLASS.search(str(error)):
+            cure = f"add it to `db` in your class's `__init__`, {cure}"
+        else:
+            cure = f"correct {cure}"
+        raise Unsuitable(f"members cannot use {subject} ({error}): {cure}") from error
+
+
+def check_definitions(empty: GuardedConnection, objects: list[tuple[str, ...]]) -> None:
+    """Create the file's objects as a migration would. The rules see a definition only then."""
+    with blaming("a definition in its schema"), empty._change(1):
+        for kind, name, sql in objects:
+            # A virtual table would create its shadow tables, which are among the objects too.
+            if not sql.startswith(_VIRTUAL):
+                with blaming(f"its {kind} {name}"):
+                    empty.execute(sql)
+
+
+def check_triggers(db: GuardedConnection) -> None:
+    """Prepare each kind of write. SQLite resolves triggers and foreign keys only then."""
+    with db._change(1):
+        for kind, name, sql in texts(db, OBJECTS):
+            if kind in ("table", "view") and not sql.startswith(_VIRTUAL):
+                with blaming(f"a trigger or key of its {kind} {name}"):
+                    _prepare_writes(db, name)
+
+
+def _prepare_writes(db: GuardedConnection, table: str) -> None:
+    columns = texts(db, "SELECT name FROM pragma_table_info(?)", table)
+    changes = ", ".join(f"{_quoted(column)} = NULL" for (column,) in columns)
+    for write in (
+        f"INSERT INTO {_quoted(table)} DEFAULT VALUES",
+        f"UPDATE {_quoted(table)} SET {changes}",
+        f"DELETE FROM {_quoted(table)}",
+    ):
+        try:
+            db.execute(f"EXPLAIN {write}").close()
+        except sqlite3.OperationalError as error:
+            # Shadow tables can be read-only, and so is a view without a trigger for this write.
+            if not str(error).endswith(("may not be modified", "because it is a view")):
+                raise
+
+
+def check_foreign_keys(db: GuardedConnection) -> None:
+    """Refuse a row without its parent, which would make every later migration fail."""
+    with blaming("one of its foreign keys"):
+        broken = texts(db, 'SELECT "table", parent FROM pragma_foreign_key_check LIMIT 1')
+    if broken:
+        [(table, parent)] = broken
+        raise Unsuitable(
+            f"a row of {table} violates its foreign key to {parent}: correct or delete the rows "
+            "that `PRAGMA foreign_key_check` lists"
+        )
+
+
+def check_full_text(db: GuardedConnection) -> None:
+    """Refuse an index that differs from its content, because changing a row can then fail."""
+    with db._change(1):
+        for _, name, sql in texts(db, OBJECTS):
+            if found := _FULL_TEXT.match(sql):
+                _check_full_text_index(db, _quoted(name), is_fts5=found[1] == "5")
+
+
+def _check_full_text_index(db: GuardedConnection, table: str, *, is_fts5: bool) -> None:
+    try:
+        if is_fts5:  # The rank includes an external content table in the check.
+            db._query(f"INSERT INTO {table} ({table}, rank) VALUES ('integrity-check', 1)")
+        else:
+            db._query(f"INSERT INTO {table} ({table}) VALUES ('integrity-check')")
+    except sqlite3.Error as error:
+        if errors.code(error) == sqlite3.SQLITE_CORRUPT:
+            raise Unsuitable(
+                f"its full-text index {table} is damaged, or differs from its content: run "
+                f"`INSERT INTO {table} ({table}) VALUES ('rebuild')`"
+            ) from error
+        # An index whose content is not stored anywhere cannot be checked.
+        if errors.code(error) != sqlite3.SQLITE_ERROR:
+            raise
+
+
+def _quoted(name: str) -> str:
+    return '"{}"'.format(name.replace('"', '""'))
