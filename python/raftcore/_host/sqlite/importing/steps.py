@@ -8,11 +8,11 @@ from __future__ import annotations
 import errno
 import os
 import sqlite3
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Sequence
 from contextlib import closing, contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING, Any, BinaryIO
+from typing import Any, BinaryIO, Protocol
 
 from ...._errors import NotAccepted, OutcomeUnknown, Rejected, StoppedError
 from ...backups import _replacing
@@ -25,12 +25,25 @@ from . import checks, original
 from .checks import Unsuitable
 from .schema import Schema
 
-if TYPE_CHECKING:
-    from ....sqlite import Database
-
 _OWN_COLUMNS = {"raft_mark": ["id", "bytes"], "raft_migrations": ["number", "script"]}
 # The temporary host logs no commands, so its files can be small.
 _LOG_BYTES = 1 << 20
+
+
+class Database(Protocol):
+    """What an import needs of `raftcore.sqlite.Database`, whose module imports this one."""
+
+    migrations: Sequence[str]
+    _raftcore_path: Path
+    _raftcore_db: GuardedConnection
+
+    @property
+    def version_in_force(self) -> int: ...
+    def persisted(self) -> bytes | None: ...
+    def save_to(self, file: BinaryIO) -> None: ...
+    def close(self) -> None: ...
+    def _raftcore_load(self, replacement: Path) -> None: ...
+    def _raftcore_migrate(self, version: int) -> None: ...
 
 
 def run(source: Path, create: Callable[[Path], Database], backup: Path, group: int) -> None:
@@ -46,7 +59,7 @@ def run(source: Path, create: Callable[[Path], Database], backup: Path, group: i
         _explaining(source, backup),
         _replacing(backup) as output,
         TemporaryDirectory(prefix="raftcore-import-", dir=backup.parent) as folder,
-        create(Path(folder, "member")) as machine,
+        closing(create(Path(folder, "member"))) as machine,
     ):
         # The next steps replace the contents of the instance's file.
         if not machine._raftcore_path.is_relative_to(folder):
