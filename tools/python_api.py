@@ -55,8 +55,11 @@ FIRST = (
     *("RaftError", "Simulation", "SimulationFailure", "SimCluster"),
 )
 INTERNAL_CONSTRUCTORS = (
+    "raftcore.Connection",
     "raftcore.LeaderWork",
+    "raftcore.Sharing",
     "raftcore.SnapshotWriter",
+    "raftcore.aio.Connection",
     "raftcore.aio.Group",
     "raftcore.aio.Session",
 )

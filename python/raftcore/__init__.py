@@ -107,6 +107,8 @@ if TYPE_CHECKING:
     from ._core.storage import Storage
     from ._host.backups import restore_backup
     from ._host.lead import LeaderWork
+    from ._host.sharing.blocking import Connection, connect
+    from ._host.sharing.owner import Sharing, share
 
 __all__ = [
     "AppliedConfChange",
@@ -124,6 +126,7 @@ __all__ = [
     "ConfState",
     "Config",
     "ConfigError",
+    "Connection",
     "DecodeError",
     "DropReason",
     "DurableStorage",
@@ -168,6 +171,7 @@ __all__ = [
     "Restored",
     "Role",
     "Session",
+    "Sharing",
     "Snapshot",
     "SnapshotOutOfDate",
     "SnapshotStatus",
@@ -190,11 +194,13 @@ __all__ = [
     "UsageError",
     "Verification",
     "__version__",
+    "connect",
     "inspect_survivor",
     "recover_lost_quorum",
     "recover_survivor",
     "replicated",
     "restore_backup",
+    "share",
 ]
 
 
@@ -227,4 +233,12 @@ def __getattr__(name: str) -> object:
         from ._host.backups import restore_backup  # noqa: PLC0415
 
         return restore_backup
+    if name in ("Connection", "connect"):
+        from ._host.sharing import blocking  # noqa: PLC0415
+
+        return getattr(blocking, name)
+    if name in ("Sharing", "share"):
+        from ._host.sharing import owner  # noqa: PLC0415
+
+        return getattr(owner, name)
     raise AttributeError(f"module 'raftcore' has no attribute {name!r}")

@@ -67,6 +67,7 @@ from ._core.reads import Reads
 from ._core.sender import Sender, SnapshotTransport, Transport
 from ._functions import check_not_generator
 from ._host.aio import Group, Host, Session, replicated, restore_backup
+from ._host.sharing.aio import Connection, connect
 from ._worker import WorkerStoppedError
 
 if TYPE_CHECKING:
@@ -75,6 +76,7 @@ if TYPE_CHECKING:
     from typing_extensions import Buffer
 
 __all__ = [
+    "Connection",
     "Event",
     "Group",
     "Host",
@@ -88,12 +90,13 @@ __all__ = [
     "SnapshotTransport",
     "Storage",
     "Transport",
+    "connect",
     "replicated",
     "restore_backup",
 ]
 
 # Set `__module__`, so that tracebacks and pickles name this public module.
-for _public in (Group, Host, Session, SnapshotTransport, Storage, Transport):
+for _public in (Connection, Group, Host, Session, SnapshotTransport, Storage, Transport):
     _public.__module__ = __name__
 
 _log = logging.getLogger("raftcore")

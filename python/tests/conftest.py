@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import sys
+import tempfile
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future
@@ -210,6 +211,13 @@ def require_program(name):
 @pytest.fixture
 def strace():
     require_program("strace")
+
+
+@pytest.fixture
+def socket_path():
+    """A path in a new folder. `tmp_path` can be too long for a Unix socket."""
+    with tempfile.TemporaryDirectory(dir="/tmp") as folder:
+        yield Path(folder, "sock")
 
 
 def free_addresses(count):

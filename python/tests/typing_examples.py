@@ -129,3 +129,12 @@ def refused(node: raft.RawNode) -> None:
     raft.Config(id=1, election_tick=10)  # type: ignore[call-arg]
     raft.Position(1, 2).term = 3  # type: ignore[misc]
     node.advance(None)  # type: ignore[arg-type]
+
+
+async def shared(group: raft.Group, awaited: aio.Group, path: Path) -> None:
+    """Show that both kinds of group can be shared, and that a connection reads by name."""
+    with raft.share(group, path), raft.share(awaited, "sock"), raft.connect(path) as connection:
+        connection.read("balance", "ann", timeout=1)
+        connection.read(len)  # type: ignore[arg-type]
+    async with aio.connect(path) as other:
+        await other.propose_once("id", 1)

@@ -6,7 +6,7 @@ import contextlib
 import time
 from functools import partial
 
-from .._errors import RaftError
+from .._errors import RaftError, StoppedError
 from .._functions import check_not_async
 from .exit import open_hosts
 from .imports import check_restores, warn_of_imports
@@ -159,7 +159,15 @@ class Host:
         self.id: int = id
         self._path = path
         self._native: _Host | None = None
-        self._native = _Host(path, id, members, _receiver(id, on_event), given)
+        try:
+            self._native = _Host(path, id, members, _receiver(id, on_event), given)
+        except StoppedError as error:
+            if "the folder is open elsewhere" in str(error):
+                error.args = (
+                    f"{error}. Only one process can open a host. To use it from others, see "
+                    '"Several workers in Python" in the guide (docs/src/host-workers.md)',
+                )
+            raise
         self._openings = Openings(self._native)
         open_hosts.add(self._native)
 

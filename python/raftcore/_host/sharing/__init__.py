@@ -1,0 +1,1 @@
+"""Lets other processes of the same machine use a group, through a Unix socket."""

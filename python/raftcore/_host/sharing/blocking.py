@@ -1,0 +1,86 @@
+"""`connect`: the blocking client of a shared group."""
+
+from __future__ import annotations
+
+import os
+import time
+from contextlib import closing
+from typing import Any, Self
+from uuid import UUID
+
+from ..._errors import ForkedError, ReentryError
+from ..native import _is_in_callback
+from ..typed.codec import Codec
+from . import sockets
+from .calls import Call, Client
+
+
+def connect(
+    path: str | os.PathLike[str], *, codec: Codec | None = None, timeout: float | None = None
+) -> Connection:
+    """Use the group that a process of this machine, its owner, has passed to `share` with `path`.
+
+    `codec` is that of the state machine. `timeout` is the time limit for each call (default 10
+    seconds). `connect` returns at once, even without an owner. Windows is not supported.
+    """
+    return Connection(Client(path, codec, timeout))
+
+
+class Connection:
+    """The handle that `connect` returns. Any thread may use it, and so may a forked child.
+
+    Values and errors are those of `Group`. A call waits for an absent owner until its timeout, and
+    then raises NotAccepted. Once a command may have arrived, it raises OutcomeUnknown instead. If
+    the owner hangs, a call ends one second after its timeout.
+    """
+
+    __module__ = "raftcore"
+
+    def __init__(self, client: Client) -> None:
+        self._client = client
+
+    def propose(self, command: Any, *, timeout: float | None = None) -> Any:
+        """Replicate a command, and return the result of `apply`."""
+        return _run(Call(self._client, "propose", None, command, timeout))
+
+    def propose_once(
+        self, request_id: bytes | str | UUID, command: Any, *, timeout: float | None = None
+    ) -> Any:
+        """Replicate a command exactly once for a request id. If the owner ends, the call is
+        repeated with the next one, so keep `timeout` below the host's `request_window`."""
+        return _run(Call(self._client, "propose_once", request_id, command, timeout))
+
+    def read(self, method: str, /, *args: Any, timeout: float | None = None, **kwargs: Any) -> Any:
+        """Call the state machine's public method of this name, and return a copy of its result.
+
+        The read is linearizable. The method must not change the state. Its exceptions arrive as the
+        text of a RuntimeError, except for those of raftcore, TypeError and ValueError.
+        """
+        return _run(Call(self._client, "read", method, (args, kwargs), timeout))
+
+    def close(self) -> None:
+        """Close the connection in this process. Later calls raise ClosedError."""
+        self._client.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+
+def _run(call: Call) -> Any:
+    if _is_in_callback():
+        raise ReentryError("a state machine or event callback cannot wait for a shared group")
+    process = os.getpid()
+    with closing(call.run()) as steps:
+        while process == os.getpid():
+            try:
+                wait = next(steps)
+            except StopIteration as end:
+                return end.value
+            if wait.link is None:
+                time.sleep(wait.seconds)
+            else:
+                sockets.wait(wait.link, wait.seconds, to_write=wait.to_write)
+    raise ForkedError("a signal handler forked during this call, which continues in the parent")

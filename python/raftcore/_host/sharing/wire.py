@@ -1,0 +1,82 @@
+"""The messages between the process that shares a group (the owner) and its clients.
+
+The owner sends GREETING. Then the client sends one request at a time, and waits for its reply:
+
+    request: (call, request id or method name, value, timeout)
+    reply:   (None or the description of an error, value)
+
+Values are encoded separately, so that a reply tells the outcome even to a client without the codec.
+"""
+
+from typing import Any
+
+from ... import _errors
+from ..native import _decode, _encode, _encode_state
+from ..typed.codec import Codec
+
+GREETING = ("raftcore shared group", 1)
+LENGTH_BYTES = 8
+# The host checks the exact limit of a command. Typed values can be larger here than in the log.
+MAX_REQUEST_BYTES = 64 << 20
+
+# The errors that keep their class, subclasses first. The encoder raises the last two.
+_ERRORS: dict[str, type[Exception]] = {
+    kind.__name__: kind
+    for kind in (
+        _errors.NotAccepted,
+        _errors.OutcomeUnknown,
+        _errors.Rejected,
+        _errors.StoppedError,
+        _errors.ReentryError,
+        _errors.UsageError,
+        _errors.DecodeError,
+        _errors.RaftError,
+        TypeError,
+        ValueError,
+    )
+}
+
+
+def frame(message: tuple[Any, ...]) -> bytes:
+    """Encode a message, with its length in front."""
+    data = _encode(message)
+    return len(data).to_bytes(LENGTH_BYTES) + data
+
+
+def parse(received: bytearray, limit: int | None) -> Any:
+    """Return the message, or None while its frame is incomplete. Raise DecodeError for garbage."""
+    if len(received) < LENGTH_BYTES:
+        return None
+    length = int.from_bytes(received[:LENGTH_BYTES])
+    if limit is not None and length > limit:
+        raise _errors.DecodeError(f"a message has {length} bytes; {limit} is the limit")
+    if len(received) < LENGTH_BYTES + length:
+        return None
+    try:
+        message = _decode(bytes(received[LENGTH_BYTES:]))
+    except TypeError as error:
+        raise _errors.DecodeError("a message has a typed value in the wrong place") from error
+    if message.__class__ is not tuple:
+        raise _errors.DecodeError("a message is not a tuple")
+    return message
+
+
+def encode_value(value: object, codec: Codec | None) -> bytes:
+    return _encode_state(value, codec=codec)[0]
+
+
+def describe_error(error: BaseException) -> tuple[Any, ...]:
+    name = next((name for name, kind in _ERRORS.items() if isinstance(error, kind)), None)
+    kept = ("silent", "is_request_id_reused") if isinstance(error, _errors.RaftError) else ()
+    attributes = {key: value for key, value in vars(error).items() if key in kept}
+    text = str(error) if name else f"{type(error).__name__}: {error}"
+    cause = repr(error.__cause__) if error.__cause__ else None
+    return name, text.encode(errors="backslashreplace").decode(), cause, attributes
+
+
+def rebuild_error(description: tuple[Any, ...]) -> Exception:
+    name, text, cause, attributes = description
+    error = _ERRORS.get(name, RuntimeError)(text)
+    vars(error).update(attributes)
+    error.__cause__ = RuntimeError(cause) if cause else None
+    return error

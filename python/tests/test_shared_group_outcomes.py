@@ -1,0 +1,128 @@
+"""The outcome that `connect` and `aio.connect` report when a mock owner fails at a chosen step."""
+
+import asyncio
+import signal
+import socket
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from types import SimpleNamespace
+
+import pytest
+
+import raftcore as raft
+from raftcore import NotAccepted, OutcomeUnknown, Rejected, StoppedError, UsageError, aio
+from raftcore._host.sharing import calls, sockets, wire
+
+PROPOSE, ONCE, READ = ("propose", 1), ("propose_once", "id", 1), ("read", "count")
+LARGE = ("propose", bytes(4 << 20))
+
+
+@pytest.fixture
+def owners(socket_path, monkeypatch):
+    """Plays one step with each connection. A step can move the client's clock past its timeout."""
+    clock = SimpleNamespace(lead=0, monotonic=lambda: time.monotonic() + clock.lead)
+    monkeypatch.setattr(calls, "time", clock)
+
+    def play(link, step):
+        if step == "dies unready":
+            return
+        link.sendall(b"220 another program" if step == "is foreign" else wire.frame(wire.GREETING))
+        link.recv(999)
+        if step in ("dies for good", "hangs"):
+            clock.lead = 999
+        link.shutdown(socket.SHUT_RD)
+        if step == "hangs":
+            link.sendall(b"\0")
+            return link.dup()
+        if step == "is interrupted":
+            signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+            return link.dup()
+        if step == "answers" or isinstance(step, Exception):
+            error = None if step == "answers" else wire.describe_error(step)
+            link.sendall(wire.frame((error, b"result")))
+
+    def accept(listener, step):
+        with listener.accept()[0] as link, suppress(BrokenPipeError):
+            return play(link, step)
+
+    @contextmanager
+    def playing(*steps):
+        with socket.socket(socket.AF_UNIX) as listener, ThreadPoolExecutor(1) as pool:
+            listener.settimeout(120)
+            listener.bind(str(socket_path))
+            listener.listen()
+            played = [pool.submit(accept, listener, step) for step in steps]
+            yield
+            for kept in filter(None, (it.result() for it in played)):
+                kept.close()
+            assert not sockets.wait(listener, 0), "the client made a further attempt"
+
+    return playing
+
+
+def blocking(path, name, *arguments, timeout=120):
+    with raft.connect(path, timeout=timeout) as client:
+        return getattr(client, name)(*arguments)
+
+
+def awaited(path, name, *arguments, timeout=120):
+    async def main():
+        async with aio.connect(path, timeout=timeout) as client:
+            return await getattr(client, name)(*arguments)
+
+    return asyncio.run(main())
+
+
+@pytest.mark.parametrize("run", [blocking, awaited])
+@pytest.mark.parametrize(
+    ("call", "steps", "outcome"),
+    [
+        (PROPOSE, ["dies unready", "answers"], b"result"),
+        (PROPOSE, ["dies"], OutcomeUnknown),
+        (PROPOSE, ["hangs"], OutcomeUnknown),
+        (PROPOSE, [OutcomeUnknown()], OutcomeUnknown),
+        (PROPOSE, [NotAccepted()], NotAccepted),
+        (PROPOSE, ["is foreign"], UsageError),
+        (LARGE, ["dies", "dies for good"], NotAccepted),
+        (ONCE, ["dies", OutcomeUnknown(), "answers"], b"result"),
+        (ONCE, ["dies", Rejected()], Rejected),
+        (ONCE, ["dies for good"], OutcomeUnknown),
+        (ONCE, ["dies", NotAccepted()], OutcomeUnknown),
+        (ONCE, ["dies", "is foreign"], OutcomeUnknown),
+        (ONCE, [OutcomeUnknown(), StoppedError()], OutcomeUnknown),
+        (READ, ["dies", "answers"], b"result"),
+        (READ, ["dies for good"], NotAccepted),
+    ],
+)
+def test_outcome_is_true_for_all_attempts(owners, socket_path, run, call, steps, outcome):
+    with owners(*steps):
+        try:
+            seen = run(socket_path, *call)
+        except raft.RaftError as error:
+            seen = type(error)
+    assert seen == outcome
+
+
+@pytest.mark.parametrize("run", [blocking, awaited])
+def test_absent_owner_is_awaited_until_the_timeout(socket_path, run):
+    began = time.monotonic()
+    with pytest.raises(NotAccepted, match="shares the group"):
+        run(socket_path, *PROPOSE, timeout=0.1)
+    assert time.monotonic() - began >= 0.1
+
+
+@pytest.mark.parametrize("kind", [KeyboardInterrupt, TimeoutError])
+def test_exception_of_a_signal_handler_ends_only_its_call(owners, socket_path, kind, request):
+    def interrupt(*_):
+        raise kind
+
+    before = signal.signal(signal.SIGUSR1, interrupt)
+    request.addfinalizer(lambda: signal.signal(signal.SIGUSR1, before))
+    with owners("is interrupted", "answers"), raft.connect(socket_path, timeout=120) as client:
+        with pytest.raises(kind):
+            client.propose(1)
+        assert client.propose(2) == b"result"
+    with pytest.raises(raft.ClosedError):
+        client.propose(3)
