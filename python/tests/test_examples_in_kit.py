@@ -52,6 +52,7 @@ COMMANDS = {
     "Promotion": payment,
     "Overdrafts": payment,
     "Stock": payment,
+    "Guestbook": word,
     "Lines": word,
     "List": word,
     "Tally": word,

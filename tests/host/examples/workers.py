@@ -1,0 +1,194 @@
+#!/usr/bin/env python3
+"""Runs examples/host/workers on three hosts under gunicorn and uvicorn. While clients write, it
+kills owners, other workers and leaders, and reloads the servers.
+
+Run tools/python-env first. Options such as `-k uvicorn` are passed to unittest.
+"""
+
+import http.client
+import itertools
+import json
+import os
+import re
+import shutil
+import signal
+import sys
+import threading
+import unittest
+from collections import Counter
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
+
+from processes import PATIENCE_SECONDS, ClusterTest, free_addresses, request, wait_until
+
+ROOT = Path(__file__).resolve().parents[3]
+BIN = ROOT / "target/python-env/bin"
+IDS = (1, 2, 3)
+# gunicorn's control socket would be in the user's home folder.
+GUNICORN = "gunicorn -w 4 wsgi:app --bind 127.0.0.1:{} --no-control-socket"
+# On a busy machine, uvicorn would give up on a worker that starts slowly.
+UVICORN = "uvicorn --workers 4 asgi:app --port {} --no-access-log --timeout-worker-healthcheck 300"
+
+
+class Workers(ClusterTest):
+    def setUp(self) -> None:
+        for file in (ROOT / "examples/host/workers").glob("*.py"):
+            shutil.copy(file, self.cluster.folder)
+        self.members = ",".join(free_addresses(IDS).values())
+        self.servers = free_addresses(IDS)
+        self.is_over = threading.Event()
+        # Each acknowledged name, with the place in the guestbook that the answer gave it.
+        self.places: dict[str, int] = {}
+        self.refused: set[str] = set()
+
+    def test_gunicorn_under_faults_keeps_each_write_once(self) -> None:
+        self.check_under_faults(GUNICORN)
+
+    def test_gunicorn_with_preload_and_max_requests_keeps_each_write_once(self) -> None:
+        self.check_under_faults(f"{GUNICORN} --preload --max-requests 15")
+        self.assertIn("Autorestarting worker", self.cluster.log())
+
+    def test_uvicorn_under_faults_keeps_each_write_once(self) -> None:
+        self.check_under_faults(UVICORN)
+
+    def test_host_in_its_own_process_restarts_under_running_workers(self) -> None:
+        (self.cluster.folder / "gunicorn.conf.py").unlink()
+        self.members = self.members.split(",")[0]
+        self.start(1, GUNICORN)
+        for place in ("1", "2"):
+            self.cluster.start("host", BIN / "python", "owner.py", env=self.variables(1))
+            answer = request([self.servers[1]], "POST", "/ann", Idempotency_Key=place)
+            self.assertEqual(answer, (200, place))
+            self.assertEqual(self.cluster.stop("host", signal=signal.SIGTERM), [0])
+
+    def check_under_faults(self, command: str) -> None:
+        for id in IDS:
+            self.start(id, command)
+        with ThreadPoolExecutor(2 * len(IDS)) as pool:
+            writes = (self.write_with_id, self.write_without_id)
+            self.clients = [pool.submit(self.keep_writing, id, it) for id in IDS for it in writes]
+            try:
+                self.cause_faults(command)
+            finally:
+                self.is_over.set()
+        for client in self.clients:
+            client.result()
+        for server in self.servers.values():
+            names = json.loads(request([server], "GET", "/")[1])
+            self.assertEqual([name for name, count in Counter(names).items() if count > 1], [])
+            self.assertEqual(self.places.items() - set(zip(names, itertools.count(1))), set())
+            self.assertEqual(self.refused.intersection(names), set())
+        terms = [term for id in IDS for term in self.terms(id)]
+        self.assertEqual(sorted(terms), sorted(set(terms)))
+        self.assertGreaterEqual(len(terms), 3)
+
+    def cause_faults(self, command: str) -> None:
+        self.wait_for_writes()
+        self.kill_worker(self.leader() % 3 + 1, is_owner=True)
+        self.kill_worker(self.leader(), is_owner=False)
+        self.kill_worker(self.leader(), is_owner=True)
+
+        id = self.leader()
+        old = set(self.workers(id, "stands by"))
+        self.cluster[id].send_signal(signal.SIGHUP)
+        wait_until("the reload", lambda: old.isdisjoint(self.workers(id, "stands by")))
+        self.wait_for_writes()
+
+        id = self.leader()
+        self.kill_server(id)
+        wait_until("the job on another host", lambda: self.leader() != id)
+        self.start(id, command)
+        self.wait_for_writes()
+
+    # ---- Servers
+
+    def variables(self, id: int) -> dict[str, str]:
+        return {"GUESTBOOK_ID": str(id), "GUESTBOOK_MEMBERS": self.members}
+
+    def start(self, id: int, command: str) -> None:
+        program, *arguments = command.format(self.servers[id].split(":")[1]).split()
+        # The server gets its own process group, which identifies its workers.
+        self.cluster.start(id, "setsid", BIN / program, *arguments, env=self.variables(id))
+        self.cluster.callback(self.kill_server, id)
+
+    def kill_server(self, id: int) -> None:
+        if id in self.cluster.running:
+            with suppress(ProcessLookupError):
+                os.killpg(self.cluster.running[id].pid, signal.SIGKILL)
+            self.cluster.stop(id)
+
+    def workers(self, id: int, message: str) -> list[int]:
+        """Returns the server's running workers that have logged the message."""
+        found = []
+        for process in map(int, re.findall(rf"process (\d+): {message}", self.cluster.log(id))):
+            with suppress(ProcessLookupError):
+                if os.getpgid(process) == self.cluster[id].pid:
+                    found.append(process)
+        return found
+
+    def kill_worker(self, id: int, *, is_owner: bool) -> None:
+        def kill() -> int | None:
+            owners = self.workers(id, "has the host")
+            others = [it for it in self.workers(id, "stands by") if it not in owners]
+            for worker in reversed(owners if is_owner else others):
+                with suppress(ProcessLookupError):
+                    os.kill(worker, signal.SIGKILL)
+                    return worker
+            return None
+
+        wait_until("a worker to kill", kill)
+        self.wait_for_writes()
+
+    def terms(self, id: int) -> list[int]:
+        return [int(it) for it in re.findall(r"starts the job in term (\d+)", self.cluster.log(id))]
+
+    def leader(self) -> int:
+        jobs = wait_until("a job", lambda: [(term, id) for id in IDS for term in self.terms(id)])
+        return max(jobs)[1]
+
+    # ---- Clients
+
+    def keep_writing(self, id: int, write: Callable[[int, str], None]) -> None:
+        for number in itertools.count():
+            if self.is_over.wait(0.01):
+                return
+            write(id, f"{id}-{write.__name__}-{number}")
+
+    def write_with_id(self, id: int, name: str) -> None:
+        status, body = request([self.servers[id]], "POST", f"/{name}", Idempotency_Key=name)
+        self.assertEqual(status, 200, body)
+        self.places[name] = int(body)
+
+    def write_without_id(self, id: int, name: str) -> None:
+        link = http.client.HTTPConnection(self.servers[id], timeout=PATIENCE_SECONDS)
+        with suppress(OSError, http.client.HTTPException), closing(link):
+            link.request("POST", f"/{name}")
+            response = link.getresponse()
+            self.assertIn(response.status, (200, 503, 504))
+            if response.status == 200:
+                self.places[name] = int(response.read())
+            elif response.status == 503:
+                self.refused.add(name)
+
+    def wait_for_writes(self) -> None:
+        """Waits until each client has ten more acknowledged writes."""
+        before = len(self.places)
+
+        def have_all_written() -> bool:
+            for client in self.clients:
+                if client.done():
+                    client.result()
+            counts = Counter(name.rpartition("-")[0] for name in list(self.places)[before:])
+            return len(counts) == len(self.clients) and min(counts.values()) >= 10
+
+        wait_until("writes on all hosts", have_all_written)
+
+
+if __name__ == "__main__":
+    # Stop the servers also after SIGTERM, which does not reach their process groups.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    unittest.main()
