@@ -158,7 +158,11 @@ class Call:
         return wire.rebuild_error(description) if description else None, data
 
     def _connect(self, link: socket.socket) -> Steps:
-        link.connect(self._client.path)
+        try:
+            link.connect(self._client.path)
+        except PermissionError as error:
+            text = "only the user who shares a group can connect: run as that user"
+            raise PermissionError(error.errno, text, self._client.path) from None
         # Wait for the greeting, so that no command is left in doubt in the listener's backlog.
         with suppress(DecodeError):
             if (yield from self._receive(link, sockets.RECEIVE_BYTES)) == wire.GREETING:
