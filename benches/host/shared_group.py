@@ -2,13 +2,15 @@
 """Measures writes through `raftcore.connect`: `shared_group.py [SECONDS]`.
 
 Run it with target/python-env/bin/python. Three members run in three processes, and the leader
-shares its group. In each round, the leader's own process writes for SECONDS (default 1), then one
-other process, then four. Each has one write of 16 bytes in flight. The figures are medians.
+shares its group. The leader's own process and the workers take turns to write for SECONDS (default
+1). Each thread has one write of 16 bytes in flight. The figures are medians.
 """
 
 import sys
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from itertools import chain
 from pathlib import Path
 from statistics import median
 
@@ -30,13 +32,19 @@ class Counter(raftcore.ReplicatedObject):
 
 
 def write_on_request(propose: Callable[[bytes], object]) -> None:
-    for seconds in map(float, sys.stdin):
+    def write_until(end: float) -> list[float]:
         times = []
-        start = time.perf_counter()
-        while (before := time.perf_counter()) < start + seconds:
+        while (before := time.perf_counter()) < end:
             propose(bytes(16))
             times.append(time.perf_counter() - before)
-        print(median(times) * 1000, len(times) / (before - start), flush=True)
+        return times
+
+    for threads, seconds in map(str.split, sys.stdin):
+        start = time.perf_counter()
+        with ThreadPoolExecutor(int(threads)) as pool:
+            times = list(chain(*pool.map(write_until, [start + float(seconds)] * int(threads))))
+        rate = len(times) / (time.perf_counter() - start)
+        print(median(times) * 1000, rate, flush=True)
 
 
 def member(id: int, addresses: list[str]) -> None:
@@ -48,10 +56,10 @@ def member(id: int, addresses: list[str]) -> None:
             write_on_request(group.propose)
 
 
-def load(writers: list[Process], seconds: float) -> tuple[float, float]:
+def load(writers: list[Process], threads: int, seconds: float) -> tuple[float, float]:
     """Returns the milliseconds of a write, and the writes per second of all writers."""
     for writer in writers:
-        writer.tell(str(seconds))
+        writer.tell(f"{threads} {seconds}")
     answers = [writer.read_line().split() for writer in writers]
     return median(float(it[0]) for it in answers), sum(float(it[1]) for it in answers)
 
@@ -64,9 +72,15 @@ def measure(seconds: float) -> None:
             cluster.start(id, *program, "--member", id, *addresses.values())
         *_, leader = (int(cluster[id].read_line()) for id in addresses)
         workers = [cluster.start(name, *program, "--worker", f"{leader}.sock") for name in "abcd"]
-        load(workers, seconds)  # warm-up
-        rows = {"the owner": [cluster[leader]], "one worker": workers[:1], "four workers": workers}
-        rounds = [{name: load(rows[name], seconds) for name in rows} for _ in range(ROUNDS)]
+        load(workers, 4, seconds)  # warm-up
+        rows = {
+            "the owner": ([cluster[leader]], 1),
+            "the owner, with four threads": ([cluster[leader]], 4),
+            "one worker": (workers[:1], 1),
+            "four workers": (workers, 1),
+            "four workers, with four threads each": (workers, 4),
+        }
+        rounds = [{name: load(*rows[name], seconds) for name in rows} for _ in range(ROUNDS)]
     for name in rows:
         times, rates = zip(*(it[name] for it in rounds), strict=True)
         print(f"{name}: {median(times):.3f} ms, {median(rates):,.0f} writes/s")
