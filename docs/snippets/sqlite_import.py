@@ -45,7 +45,7 @@ with Notes("data/notes.sqlite") as notes, raftcore.Host("data/log", id=1, member
     ):
         db.backup(export)
         export.execute("VACUUM INTO 'small.sqlite'")
-    import_file("small.sqlite", Notes, "small.backup")
+    import_file("small.sqlite", Notes, "small.backup", group=1)
     # ANCHOR_END: shrink
 
 raftcore.restore_backup("small.backup", "new/log", id=1, members=members)

@@ -17,7 +17,8 @@ stock = sa.table("stock", sa.column("item"), sa.column("amount"))
 def execute(db: sqlite3.Connection, statement: sa.ClauseElement) -> sqlite3.Cursor:
     compiled = statement.compile(dialect=DIALECT)
     assert isinstance(compiled, sa.sql.compiler.SQLCompiler)
-    expanded = compiled.construct_expanded_state()  # one placeholder for each value of an IN
+    # Each value of an IN gets its own placeholder.
+    expanded = compiled.construct_expanded_state(escape_names=False)
     return db.execute(expanded.statement, expanded.positional_parameters)
 
 

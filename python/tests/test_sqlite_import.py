@@ -258,6 +258,8 @@ UNSUITABLE = {
     "": "lacks the table t",
     "CREATE TABLE t (a UNIQUE)": r"lacks the column t\.b",
     "CREATE TABLE t (a, b)": r"lacks the unique key t \(a\)",
+    "CREATE TABLE t (a, b); CREATE UNIQUE INDEX i ON t (a) WHERE b": "lacks the unique key",
+    "CREATE TABLE t (a UNIQUE, b AS (a))": r"lacks the writable column t\.b",
     "CREATE TABLE t (b, a UNIQUE)": r"columns \(b, a\) instead of \(a, b\)",
     "CREATE TABLE t (a UNIQUE, b, c)": r"columns \(a, b, c\) instead of \(a, b\)",
     f"PRAGMA encoding = 'UTF-16'; {TABLE}": "UTF-16",
@@ -274,7 +276,12 @@ UNSUITABLE_ADDITIONS = {
     "CREATE TRIGGER g AFTER DELETE ON t BEGIN SELECT mine(); END": "no such function: mine",
     "CREATE TRIGGER g AFTER INSERT ON t BEGIN DELETE FROM gone; END": "no such table",
     "CREATE VIEW v AS SELECT * FROM gone": "view v .*no such table",
-    "CREATE VIRTUAL TABLE f USING fts5 (b, content='t')": "differs from its content",
+    """CREATE VIRTUAL TABLE f USING fts5 (b); INSERT INTO f VALUES ('tea');
+        UPDATE f_content SET c0 = 'milk'""": "damaged",
+    "CREATE VIRTUAL TABLE f USING fts5 (b, content='gone')": "cannot use its full-text index f",
+    "CREATE TABLE raft_mark (id, bytes)": "export without its table raft_migrations",
+    """CREATE VIEW v AS SELECT 1;
+        CREATE TRIGGER g INSTEAD OF DELETE ON v BEGIN SELECT mine(); END""": "no such function",
     "CREATE VIRTUAL TABLE f USING fts4 (b, content='t')": "differs from its content",
     "CREATE TABLE Raft_Mark (mine)": "rename its table raft_mark",
     "CREATE TABLE raft_migrations (number, script)": "raft_migrations are missing",
@@ -291,6 +298,46 @@ def test_an_unsuitable_table_is_refused(source, script, reason):
 @pytest.mark.parametrize(("script", "reason"), UNSUITABLE_ADDITIONS.items())
 def test_an_unsuitable_object_that_only_the_file_has_is_refused(source, script, reason):
     assert_refused(write_file(source, FILLED + script), reason)
+
+
+@pytest.mark.parametrize(
+    ("migration", "part"),
+    [
+        (f"{TABLE} CREATE INDEX i ON t (b)", "index i"),
+        (f"{TABLE} CREATE VIEW v AS SELECT 1", "view v"),
+        (f"{TABLE} CREATE TRIGGER g AFTER DELETE ON t BEGIN SELECT 1; END", "trigger g"),
+        ("CREATE TABLE t (a UNIQUE, b INTEGER PRIMARY KEY)", "unique key t"),
+    ],
+)
+def test_a_file_that_lacks_a_part_of_the_migration_is_refused(source, migration, part):
+    assert_refused(write_file(source, TABLE), f"lacks the {part}", with_scripts(migration))
+
+
+def test_an_export_needs_only_the_tables_and_columns_of_its_migrations(source, tmp_path):
+    kind = with_scripts(f"{FILLED} CREATE INDEX i ON t (b); CREATE VIEW v AS SELECT * FROM gone")
+    with started(tmp_path / "old", kind) as group:
+        group.propose(sql("DROP INDEX i"))
+        group.snapshot()
+    shutil.copy(tmp_path / "old/db", source)
+    assert_refused(source, "lacks the table other", with_scripts("CREATE TABLE other (n)"))
+    with imported(source, kind) as [group]:
+        assert query(group, "SELECT a FROM t") == [(1,)]
+
+
+def test_the_guides_query_gives_the_migration_and_a_partial_index_only_warns(source, caplog):
+    page = (RELEASED.parents[2] / "docs/src/host-sqlite-import.md").read_text()
+    write_file(source, f"{FILLED} CREATE VIRTUAL TABLE f USING fts5 (b, content='t'); VACUUM")
+    rows = committed(source, page.split("```sql")[1].split("```")[0])
+    with imported(source, with_scripts("".join(text for (text,) in rows))) as [group]:
+        assert query(group, "SELECT b FROM f('one')") == []
+    assert "differs from its content" in caplog.text
+
+
+def test_a_violated_check_is_no_damage(source, backup):
+    rows = "CREATE TABLE u (n CHECK (n > 0)); INSERT INTO u VALUES (0)"
+    write_file(source, f"PRAGMA ignore_check_constraints = ON; {TABLE} {rows}")
+    import_file(source, Plain, backup)
+    assert backup.exists()
 
 
 def test_an_index_on_a_date_function_is_refused(source):

@@ -68,7 +68,8 @@ def _check(db: sqlite3.Connection, source: Path, *, has_wal: bool) -> None:
     if has_mark and has_wal:
         raise Unsuitable(
             "it has a -wal file, like the database of a running or killed member, which lacks the "
-            "latest commands: import an export, after closing all connections to that export"
+            "latest commands: import an export. If this is one, close its connections, and run "
+            "`sqlite3 FILE .tables`, which removes the -wal file"
         )
     [(encoding,)] = db.execute("PRAGMA encoding")
     if encoding != "UTF-8":

@@ -116,10 +116,10 @@ def _load(machine: Database, copy: Path) -> None:
     copy.unlink()
 
     found = Schema(db)
-    found.check_includes(expected)
-    # A group has already run on an export's schema, and its commands may have added columns.
+    found.check_has_columns(expected)
+    # A group has already run on an export's schema, and its commands may have changed it.
     if exported_version is None:
-        found.check_same_columns(expected)
+        found.check_matches(expected)
         checks.check_triggers(db)
     with _interruptible(db):
         checks.check_foreign_keys(db)
@@ -146,6 +146,8 @@ def _exported_version(file: sqlite3.Connection, supported: int) -> int | None:
         if columns[table] not in ([], own):
             raise Unsuitable(f"{rules.OWN_TABLES}: rename its table {table}")
     if not columns["raft_migrations"]:
+        if columns["raft_mark"]:
+            raise Unsuitable("it is an export without its table raft_migrations: export it again")
         return None
     rows = file.execute("SELECT number FROM raft_migrations WHERE number != 0 ORDER BY number")
     numbers = [number for (number,) in rows]
@@ -174,9 +176,10 @@ def _check_and_convert_pages(db: GuardedConnection, copy: Path) -> None:
     db._query("ATTACH CAST(? AS TEXT) AS copy", os.fsencode(copy))
     # A violated CHECK is no damage: it may depend on the time.
     db._run("PRAGMA query_only = OFF", "PRAGMA ignore_check_constraints = ON")
-    [(verdict,), *_] = checks.texts(db, "PRAGMA copy.integrity_check(1)")
-    if verdict != "ok":
-        raise checks.damaged(verdict.splitlines()[-1])
+    for (verdict,) in checks.texts(db, "PRAGMA copy.integrity_check"):
+        # Newer versions of SQLite include full-text indexes, which `check_full_text` judges.
+        if verdict != "ok" and "inverted index" not in verdict:
+            raise checks.damaged(verdict.splitlines()[-1])
     [(page_size,)] = db._query("PRAGMA main.page_size")
     converted = copy.with_name("converted")
     if db._query("PRAGMA copy.page_size") != [(page_size,)]:
