@@ -81,7 +81,7 @@ def test_values_arrive_unchanged(shared, client):
 
 
 def test_request_id_is_common_to_owner_and_client(shared, client):
-    id, command = uuid.UUID(int=7), [Pay(Decimal(1))] * 2
+    id, command = uuid.UUID(int=7), [Pay(Decimal(1), frozenset("a"))] * 2
     assert shared.propose_once(id, command) == client.propose_once(id, command)
     assert client.read("since") == [command]
 
@@ -288,6 +288,19 @@ def test_bad_clients_disturb_no_other(shared, client, socket_path):
             client.propose(bytes(wire.MAX_REQUEST_BYTES))
         assert client.propose(1) == 1
         assert client.read("since", 1) == [1]
+
+
+def test_idle_clients_make_room_and_busy_ones_take_turns(shared, client, socket_path, monkeypatch):
+    monkeypatch.setattr(owner, "MAX_LINKS", 4)
+    with ExitStack() as idle, ThreadPoolExecutor(12) as pool:
+        links = [idle.enter_context(socket.socket(socket.AF_UNIX)) for _ in range(4)]
+        for link in links:
+            link.settimeout(120)
+            link.connect(str(socket_path))
+            link.recv(99)
+        assert list(pool.map(client.propose, range(100))) == list(range(100))
+        assert [link.recv(99) for link in links] == [b""] * 4
+    assert sorted(client.read("since")) == list(range(100))
 
 
 def test_parser_waits_for_a_whole_frame_and_refuses_garbage():

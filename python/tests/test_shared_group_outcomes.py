@@ -1,6 +1,7 @@
 """The outcome that `connect` and `aio.connect` report when a mock owner fails at a chosen step."""
 
 import asyncio
+import errno
 import signal
 import socket
 import threading
@@ -8,6 +9,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
@@ -17,6 +19,8 @@ from raftcore._host.sharing import calls, sockets, wire
 
 PROPOSE, ONCE, READ = ("propose", 1), ("propose_once", "id", 1), ("read", "count")
 LARGE = ("propose", bytes(4 << 20))
+REUSED = UsageError()
+REUSED.is_request_id_reused = True
 
 
 @pytest.fixture
@@ -90,6 +94,8 @@ def awaited(path, name, *arguments, timeout=120):
         (ONCE, ["dies", Rejected()], Rejected),
         (ONCE, ["dies for good"], OutcomeUnknown),
         (ONCE, ["dies", NotAccepted()], OutcomeUnknown),
+        (ONCE, [REUSED], UsageError),
+        (ONCE, ["dies", REUSED], OutcomeUnknown),
         (ONCE, ["dies", "is foreign"], OutcomeUnknown),
         (ONCE, [OutcomeUnknown(), StoppedError()], OutcomeUnknown),
         (READ, ["dies", "answers"], b"result"),
@@ -111,6 +117,13 @@ def test_absent_owner_is_awaited_until_the_timeout(socket_path, run):
     with pytest.raises(NotAccepted, match="shares the group"):
         run(socket_path, *PROPOSE, timeout=0.1)
     assert time.monotonic() - began >= 0.1
+
+
+def test_repetition_without_a_free_descriptor_is_unknown(owners, socket_path, monkeypatch):
+    results = [sockets.new_socket(), OSError(errno.EMFILE, "Too many open files")]
+    monkeypatch.setattr(sockets, "new_socket", Mock(side_effect=results))
+    with owners("dies"), pytest.raises(OutcomeUnknown, match="Too many open files"):
+        blocking(socket_path, *ONCE)
 
 
 @pytest.mark.parametrize("kind", [KeyboardInterrupt, TimeoutError])

@@ -95,7 +95,9 @@ class Call:
                 error, data = yield from self._attempt()
             except (ConnectionError, FileNotFoundError, BlockingIOError) as lost:
                 error = self._without_owner(lost)
-            except (PermissionError, UsageError) as refusal:
+            except TimeoutError:
+                raise  # Our sockets never block, so this comes from a signal handler.
+            except (OSError, UsageError) as refusal:
                 raise self._true_error(refusal)  # noqa: B904 - it has its cause
             else:
                 if error is None:
@@ -115,14 +117,12 @@ class Call:
     def _without_owner(self, reason: Exception) -> NotAccepted:
         return NotAccepted(
             f"not accepted: no answer at {self._client.path} ({reason}): check that a process has "
-            "opened the host, and shares the group at this path"
+            "opened the host, shares the group at this path, and is not too busy"
         )
 
     def _true_error(self, error: Exception) -> Exception:
         """Turn the error of the last attempt into that of the whole call."""
         if not self._in_doubt or self._name == "read" or isinstance(error, OutcomeUnknown):
-            return error
-        if isinstance(error, UsageError) and error.is_request_id_reused:
             return error
         unknown = OutcomeUnknown(
             "the outcome is unknown: the command was sent, so repeat it only if it has a request "

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from .. import aio
 
 CLOSE_SECONDS = 5
+MAX_LINKS = 1000
 
 _open: set[Sharing] = set()
 
@@ -90,7 +91,7 @@ class Sharing:
         while self in _open:
             try:
                 # The wait has a limit, because only Linux ends it when the listener is shut down.
-                if sockets.wait(self._listener, 1):
+                if sockets.wait(self._listener, 1) and _make_room():
                     self._start_serving(self._listener.accept()[0])
             except BlockingIOError:
                 pass
@@ -129,9 +130,23 @@ class Sharing:
 
     def _shut_down_links(self, how: int) -> None:
         with self._lock:
-            for link in self._links:
+            for link in self._links.copy():
                 with suppress(OSError):
                     link.shutdown(how)
+
+
+def _make_room() -> bool:
+    """Return whether another link fits. Half of the file descriptors are left to the host.
+
+    Otherwise end each link after its call in progress. Clients connect again for their next call.
+    """
+    limit = min(MAX_LINKS, os.sysconf("SC_OPEN_MAX") // 2)
+    if sum(len(sharing._links) for sharing in _open.copy()) < limit:
+        return True
+    time.sleep(0.05)  # The newest clients must have time to send their requests.
+    for sharing in _open.copy():
+        sharing._shut_down_links(socket.SHUT_RD)
+    return False
 
 
 def _close_all() -> None:

@@ -71,7 +71,10 @@ def _check_read(kind: type, name: str) -> None:
     if isinstance(method, _Replicated):
         raise UsageError(f"{name!r} is replicated: call propose(({name!r}, args, kwargs))")
     if not callable(method):
-        raise UsageError(f"{kind.__qualname__} has no method {name!r}: a read must name a method")
+        raise UsageError(
+            f"{kind.__qualname__} has no method {name!r}: correct the name, or restart an owner "
+            "that runs an older program"
+        )
 
 
 def _check_command(kind: Any, command: Any) -> None:
