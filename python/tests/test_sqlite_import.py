@@ -279,6 +279,7 @@ UNSUITABLE_ADDITIONS = {
     """CREATE VIRTUAL TABLE f USING fts5 (b); INSERT INTO f VALUES ('tea');
         UPDATE f_content SET c0 = 'milk'""": "damaged",
     "CREATE VIRTUAL TABLE f USING fts5 (b, content='gone')": "cannot use its full-text index f",
+    "CREATE VIRTUAL TABLE f USING fts5 (b, content='t')": "differs from its content",
     "CREATE TABLE raft_mark (id, bytes)": "export without its table raft_migrations",
     """CREATE VIEW v AS SELECT 1;
         CREATE TRIGGER g INSTEAD OF DELETE ON v BEGIN SELECT mine(); END""": "no such function",
@@ -307,16 +308,19 @@ def test_an_unsuitable_object_that_only_the_file_has_is_refused(source, script, 
         (f"{TABLE} CREATE VIEW v AS SELECT 1", "view v"),
         (f"{TABLE} CREATE TRIGGER g AFTER DELETE ON t BEGIN SELECT 1; END", "trigger g"),
         ("CREATE TABLE t (a UNIQUE, b INTEGER PRIMARY KEY)", "unique key t"),
+        (f"{TABLE} CREATE UNIQUE INDEX j ON t (b) WHERE b", "partial unique index j"),
+        (f"{TABLE} CREATE VIEW w AS SELECT a, b FROM t", "column w.b"),
     ],
 )
 def test_a_file_that_lacks_a_part_of_the_migration_is_refused(source, migration, part):
-    assert_refused(write_file(source, TABLE), f"lacks the {part}", with_scripts(migration))
+    write_file(source, f"{TABLE} CREATE INDEX j ON t (b) WHERE b; CREATE VIEW w AS SELECT a FROM t")
+    assert_refused(source, f"lacks the {part}", with_scripts(migration))
 
 
 def test_an_export_needs_only_the_tables_and_columns_of_its_migrations(source, tmp_path):
     kind = with_scripts(f"{FILLED} CREATE INDEX i ON t (b); CREATE VIEW v AS SELECT * FROM gone")
     with started(tmp_path / "old", kind) as group:
-        group.propose(sql("DROP INDEX i"))
+        group.propose(sql("DROP INDEX i", "CREATE VIRTUAL TABLE f USING fts5 (b, content='t')"))
         group.snapshot()
     shutil.copy(tmp_path / "old/db", source)
     assert_refused(source, "lacks the table other", with_scripts("CREATE TABLE other (n)"))
@@ -324,13 +328,13 @@ def test_an_export_needs_only_the_tables_and_columns_of_its_migrations(source, t
         assert query(group, "SELECT a FROM t") == [(1,)]
 
 
-def test_the_guides_query_gives_the_migration_and_a_partial_index_only_warns(source, caplog):
+def test_the_guides_query_gives_the_migration(source):
     page = (RELEASED.parents[2] / "docs/src/host-sqlite-import.md").read_text()
-    write_file(source, f"{FILLED} CREATE VIRTUAL TABLE f USING fts5 (b, content='t'); VACUUM")
+    write_file(source, f"{FILLED} CREATE VIRTUAL TABLE f USING fts5 (b); VACUUM")
+    write_file(source, "CREATE VIEW v AS SELECT 1 -- a comment")
     rows = committed(source, page.split("```sql")[1].split("```")[0])
     with imported(source, with_scripts("".join(text for (text,) in rows))) as [group]:
         assert query(group, "SELECT b FROM f('one')") == []
-    assert "differs from its content" in caplog.text
 
 
 def test_a_violated_check_is_no_damage(source, backup):

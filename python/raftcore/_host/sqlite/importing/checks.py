@@ -8,7 +8,6 @@ from collections.abc import Generator
 from contextlib import contextmanager
 
 from ...._errors import Rejected
-from ...state_machine import log_warning
 from .. import errors
 from ..connection import GuardedConnection
 
@@ -20,7 +19,7 @@ OBJECTS = """
 """
 _VIRTUAL = "CREATE VIRTUAL TABLE"
 _FULL_TEXT = re.compile(rf"{_VIRTUAL}.*?\bUSING\W+fts([345])\b", re.IGNORECASE | re.DOTALL)
-_CONTENTLESS = re.compile(r"""\bcontent\s*=['"\s]*[,)]""", re.IGNORECASE)
+_CONTENTLESS = re.compile(r"""\bcontent\s*=['"`\[\]\s]*[,)]""", re.IGNORECASE)
 _ADDED_BY_SUBCLASS = re.compile("(no such|unknown) (function|collation|module|tokenizer)")
 
 
@@ -100,40 +99,33 @@ def check_foreign_keys(db: GuardedConnection) -> None:
         )
 
 
-def check_full_text(db: GuardedConnection) -> None:
-    """Refuse a damaged index, because changing a row can then fail."""
+def check_full_text(db: GuardedConnection, *, is_export: bool) -> None:
+    """Refuse an index that differs from its content, because changing a row can then fail."""
     with db._change(1):
         for _, name, sql in texts(db, OBJECTS):
             found = _FULL_TEXT.match(sql)
             # FTS4 cannot check an index whose content is not stored anywhere.
             if found and (found[1] == "5" or not _CONTENTLESS.search(sql)):
+                # A group has already run on an export's index, which may omit rows on purpose.
+                with_rank = found[1] == "5" and not is_export
                 with blaming(f"its full-text index {name}"):
-                    _check_full_text_index(db, _quoted(name), is_fts5=found[1] == "5")
+                    _check_full_text_index(db, _quoted(name), with_rank=with_rank)
 
 
-def _check_full_text_index(db: GuardedConnection, table: str, *, is_fts5: bool) -> None:
-    cure = f"run `INSERT INTO {table} ({table}) VALUES ('rebuild')`"
-    if _is_corrupt(db, f"INSERT INTO {table} ({table}) VALUES ('integrity-check')"):
-        raise Unsuitable(
-            f"its full-text index {table} is damaged, or differs from its content: {cure}"
-        )
-    # The rank includes an external content table in the check.
-    with_content = f"INSERT INTO {table} ({table}, rank) VALUES ('integrity-check', 1)"
-    if is_fts5 and _is_corrupt(db, with_content):
-        log_warning(
-            f"the full-text index {table} differs from its content. Deleting a row from it that it "
-            f"lacks can stop the members. Unless it omits rows on purpose, {cure} and import again"
-        )
-
-
-def _is_corrupt(db: GuardedConnection, check: str) -> bool:
+def _check_full_text_index(db: GuardedConnection, table: str, *, with_rank: bool) -> None:
     try:
-        db._query(check)
+        if with_rank:  # The rank includes an external content table in the check of FTS5.
+            db._query(f"INSERT INTO {table} ({table}, rank) VALUES ('integrity-check', 1)")
+        else:
+            db._query(f"INSERT INTO {table} ({table}) VALUES ('integrity-check')")
     except sqlite3.Error as error:
         if errors.code(error) != sqlite3.SQLITE_CORRUPT:
             raise
-        return True
-    return False
+        raise Unsuitable(
+            f"its full-text index {table} is damaged, or differs from its content: run "
+            f"`INSERT INTO {table} ({table}) VALUES ('rebuild')` on a copy. If the index omits "
+            "rows on purpose, delete those from it again in a second migration"
+        ) from error
 
 
 def _quoted(name: str) -> str:

@@ -7,6 +7,7 @@ from .checks import OBJECTS, Unsuitable, blaming, texts
 
 _COLUMNS = "SELECT lower(name) FROM pragma_table_xinfo(?)"
 _UNIQUE_INDEXES = 'SELECT name FROM pragma_index_list(?) WHERE "unique" AND NOT partial'
+_PARTIAL_UNIQUE_INDEXES = 'SELECT lower(name) FROM pragma_index_list(?) WHERE "unique" AND partial'
 _INDEXED = "SELECT ifnull(lower(name), 'an expression') FROM pragma_index_info(?) ORDER BY 1"
 _CURE = "the migrations must create the file's schema, so change them or a copy of the file"
 
@@ -14,15 +15,22 @@ _CURE = "the migrations must create the file's schema, so change them or a copy 
 class Schema:
     """The names and keys on which a program's statements rely."""
 
-    def __init__(self, db: GuardedConnection) -> None:
+    def __init__(self, db: GuardedConnection, *, with_views: bool) -> None:
         # Each part is worded as an error names it.
         self._parts: list[str] = []
         self._columns: dict[str, list[str]] = {}
         for kind, name, _ in texts(db, OBJECTS):
             self._parts.append(f"the {kind} {name.lower()}")
-            if kind == "table":
-                with blaming(f"its table {name}"):
+            with blaming(f"its {kind} {name}"):
+                if kind == "table":
                     self._add_table(db, name)
+                elif kind == "view" and with_views:
+                    self._add_view(db, name)
+
+    def _add_view(self, db: GuardedConnection, name: str) -> None:
+        # An expression without AS is named by its text, including spaces and comments.
+        columns = filter(str.isidentifier, _names(db, _COLUMNS, name))
+        self._parts += [f"the column {name.lower()}.{column}" for column in columns]
 
     def _add_table(self, db: GuardedConnection, name: str) -> None:
         table = name.lower()
@@ -33,6 +41,8 @@ class Schema:
         keys = [_names(db, f"{_COLUMNS} WHERE pk ORDER BY 1", name)]
         keys += [_names(db, _INDEXED, index) for index in _names(db, _UNIQUE_INDEXES, name)]
         self._parts += [f"the unique key {table} ({', '.join(key)})" for key in keys if key]
+        partial = _names(db, _PARTIAL_UNIQUE_INDEXES, name)
+        self._parts += [f"the partial unique index {index}" for index in partial]
 
     def check_has_columns(self, expected: Schema) -> None:
         for table, columns in expected._columns.items():

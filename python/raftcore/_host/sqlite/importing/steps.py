@@ -107,7 +107,8 @@ def _load(machine: Database, copy: Path) -> None:
         file.execute("DROP TABLE IF EXISTS raft_mark")
 
     machine._raftcore_migrate(exported_version or 1)
-    expected = Schema(db)
+    is_export = exported_version is not None
+    expected = Schema(db, with_views=not is_export)
     db._replace_by(":memory:")
     checks.check_definitions(db, objects)
     with _interruptible(db):
@@ -115,15 +116,15 @@ def _load(machine: Database, copy: Path) -> None:
     machine._raftcore_load(copy)
     copy.unlink()
 
-    found = Schema(db)
+    found = Schema(db, with_views=not is_export)
     found.check_has_columns(expected)
     # A group has already run on an export's schema, and its commands may have changed it.
-    if exported_version is None:
+    if not is_export:
         found.check_matches(expected)
         checks.check_triggers(db)
     with _interruptible(db):
         checks.check_foreign_keys(db)
-        checks.check_full_text(db)
+        checks.check_full_text(db, is_export=is_export)
     db._commit(None)
 
 
