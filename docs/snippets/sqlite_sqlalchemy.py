@@ -9,13 +9,10 @@ from sqlalchemy.dialects import sqlite
 import raftcore
 from raftcore.sqlite import Database
 
+
 # ANCHOR: core
-DIALECT = sqlite.dialect()
-stock = sa.table("stock", sa.column("item"), sa.column("amount"))
-
-
 def execute(db: sqlite3.Connection, statement: sa.ClauseElement) -> sqlite3.Cursor:
-    compiled = statement.compile(dialect=DIALECT)
+    compiled = statement.compile(dialect=sqlite.dialect())
     assert isinstance(compiled, sa.sql.compiler.SQLCompiler)
     # Each value of an IN gets its own placeholder.
     expanded = compiled.construct_expanded_state(escape_names=False)
@@ -24,13 +21,14 @@ def execute(db: sqlite3.Connection, statement: sa.ClauseElement) -> sqlite3.Curs
 
 class Stock(Database):
     migrations = ("CREATE TABLE stock (item TEXT PRIMARY KEY, amount INTEGER)",)
+    table = sa.table("stock", sa.column("item"), sa.column("amount"))
 
     def apply(self, command: tuple[str, int], at: raftcore.At) -> None:
         item, amount = command
-        execute(self.db, sa.insert(stock).values(item=item, amount=amount))
+        execute(self.db, sa.insert(self.table).values(item=item, amount=amount))
 
     def amounts(self, items: list[str]) -> dict[str, int]:
-        return dict(execute(self.db, sa.select(stock).where(stock.c.item.in_(items))))
+        return dict(execute(self.db, sa.select(self.table).where(self.table.c.item.in_(items))))
         # ANCHOR_END: core
 
 
@@ -49,6 +47,6 @@ event = sa.Table(
     sa.Column("made", sa.DateTime, server_default="2000-01-01"),
 )
 with closing(sqlite3.connect(":memory:")) as plain:
-    plain.execute(str(sa.schema.CreateTable(event).compile(dialect=DIALECT)))
+    plain.execute(str(sa.schema.CreateTable(event).compile(dialect=sqlite.dialect())))
     execute(plain, sa.insert(event).values(made="2001-01-01"))
     assert execute(plain, sa.select(event)).fetchall() == [(None, "2001-01-01")]

@@ -55,6 +55,7 @@ COMMANDS = {
     "Guestbook": word,
     "Lines": word,
     "List": word,
+    "Notes": word,
     "Tally": word,
     "Tally2": word,
     "Sql": statement,
@@ -67,11 +68,13 @@ COMMANDS = {
 
 
 def definitions_of(path, monkeypatch):
-    """Runs a program's imports, classes and type aliases, but not its main part."""
+    """Runs a program's imports, classes, functions and type aliases, but not its main part."""
 
     def is_definition(node):
         is_alias = isinstance(node, ast.Assign) and isinstance(node.value, ast.Subscript)
-        return is_alias or isinstance(node, ast.Import | ast.ImportFrom | ast.ClassDef)
+        is_function = isinstance(node, ast.FunctionDef) and not node.decorator_list
+        is_import = isinstance(node, ast.Import | ast.ImportFrom)
+        return is_alias or is_function or is_import or isinstance(node, ast.ClassDef)
 
     tree = ast.parse(code_of(path))
     tree.body = [node for node in tree.body if is_definition(node)]
