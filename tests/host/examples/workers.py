@@ -30,8 +30,9 @@ BIN = ROOT / "target/python-env/bin"
 IDS = (1, 2, 3)
 # gunicorn's control socket would be in the user's home folder.
 GUNICORN = "gunicorn -w 4 wsgi:app --bind 127.0.0.1:{} --no-control-socket"
-# On a busy machine, uvicorn would give up on a worker that starts slowly.
-UVICORN = "uvicorn --workers 4 asgi:app --port {} --no-access-log --timeout-worker-healthcheck 300"
+# On a busy machine, uvicorn would give up on a worker that starts slowly. But it also waits this
+# long for a worker that is killed during a check, so the time must be far below PATIENCE_SECONDS.
+UVICORN = "uvicorn --workers 4 asgi:app --port {} --no-access-log --timeout-worker-healthcheck 30"
 
 
 class Workers(ClusterTest):
