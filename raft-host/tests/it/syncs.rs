@@ -64,6 +64,39 @@ fn reads_do_not_wait_for_a_sync_but_a_write_does() {
 }
 
 #[test]
+fn the_loser_of_a_compare_and_set_soon_reads_the_winners_value() {
+    for (host, slow) in [(1, &[1, 2, 3][..]), (2, &[1, 2, 3]), (1, &[2, 3])] {
+        let mut engines = with_slow_disks(3, slow, |_| {});
+        let mut current_reads = 0;
+        for number in 0..28 {
+            // The loser reads during the winner's sync, and its own command takes the next one.
+            let value = format!("<{number}>");
+            let winner = engines.propose(1, &value);
+            let read = engines.ask(host, Ask::Read(Vec::new()));
+            current_reads += u32::from(engines.wait(read).unwrap().ends_with(value.as_bytes()));
+            engines.wait(winner).unwrap();
+            engines.write(host, "forget:");
+        }
+        assert!((2..=4).contains(&current_reads), "{current_reads} on host {host}");
+    }
+}
+
+#[test]
+fn a_read_waits_at_most_a_tick_for_entries_that_are_not_committed() {
+    let mut engines = with_slow_disks(3, &[], |_| {});
+    for host in [2, 3] {
+        outside(&mut engines, host).sync_time = Some(TICK * 9 / 10);
+    }
+    // All but the first of these entries need the followers' second sync.
+    (0..14).for_each(|_| _ = engines.propose(1, "b"));
+    let read = engines.ask(1, Ask::Read(Vec::new()));
+    assert_eq!(engines.answer(read), None);
+    assert!(time_to_succeed(&mut engines, read) <= TICK);
+    let next = engines.ask(1, Ask::Read(Vec::new()));
+    assert_eq!(time_to_succeed(&mut engines, next), Duration::ZERO);
+}
+
+#[test]
 fn a_member_applies_only_what_it_has_synced() {
     for (slow, fast) in [(1, 2), (2, 1)] {
         let mut engines = with_slow_disks(3, &[slow], |_| {});

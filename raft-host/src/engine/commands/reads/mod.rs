@@ -20,6 +20,11 @@ use crate::engine::machine::read::{Query, ReadBatch, Reader};
 use crate::engine::outbox::Outbox;
 use crate::types::error::{Error, ErrorKind, number_answer};
 
+/// Linearizable reads also wait for each entry in the log whose index is a multiple of this number.
+/// If they overtook every entry, the loser of a compare-and-set would always read during the
+/// winner's next sync, and never succeed. The number is odd, because their entries alternate.
+const AWAITED_EVERY: u64 = 7;
+
 /// The number of bytes that a read counts against the memory limit for pending commands and reads.
 /// Watches (calls that wait for a newer applied index) have a separate limit.
 const fn bytes_of(query: &Query) -> usize {
@@ -37,6 +42,8 @@ struct Round {
     request: u64,
     /// The read index: the queries can run once this entry is applied.
     index: Option<Index>,
+    /// The queries also wait for this entry, but only until the next tick: see [`AWAITED_EVERY`].
+    awaited: Option<Index>,
     queries: Vec<Query>,
 }
 
@@ -49,6 +56,8 @@ pub(crate) struct Reads {
     next_request: u64,
     /// When the last request was sent to the current leader.
     last_asked: Option<Duration>,
+    /// The last index of the log at the last tick.
+    last_at_tick: Index,
     queue: Vec<Query>,
     rounds: VecDeque<Round>,
     /// Reads that need no read index, including watches (waits for a newer applied index). The key
@@ -132,17 +141,26 @@ impl Reads {
         })
     }
 
-    /// Records that the read index request was sent.
-    pub(crate) fn on_asked(&mut self, now: Duration) {
+    /// Records that the read index request was sent, when the log ended at `last`.
+    pub(crate) fn on_asked(&mut self, now: Duration, last: Index) {
         if !self.queue.is_empty() {
             // Preallocate the new queue, because the next read index request usually serves about
             // as many queries as this one.
             let next = Vec::with_capacity(self.queue.len());
             let queries = std::mem::replace(&mut self.queue, next);
-            self.rounds.push_back(Round { request: self.next_request, index: None, queries });
+            let awaited = Index(last.0 - last.0 % AWAITED_EVERY);
+            let awaited = (awaited > self.last_at_tick).then_some(awaited);
+            let request = self.next_request;
+            self.rounds.push_back(Round { request, index: None, awaited, queries });
         }
         self.next_request += 1;
         self.last_asked = Some(now);
+    }
+
+    /// Lets reads overtake the entries up to `last`, which may never be committed.
+    pub(crate) fn tick(&mut self, last: Index) {
+        self.last_at_tick = last;
+        self.rounds.iter_mut().for_each(|round| round.awaited = None);
     }
 
     /// Makes an unanswered request due again at once, because a former leader will not answer it.
@@ -168,7 +186,10 @@ impl Reads {
     /// command. A read that only asks for the index (`Reader::Index`) is answered at once with the
     /// value of `commands`. Other reads are queued to run.
     pub(crate) fn on_applied(&mut self, applied: Index, commands: u64, out: &mut Outbox) {
-        let is_due = |round: &Round| round.index.is_some_and(|index| index <= applied);
+        let is_due = |round: &Round| {
+            round.index.is_some_and(|index| index <= applied)
+                && round.awaited.is_none_or(|index| index <= applied)
+        };
         while let Some(place) = self.rounds.iter().position(is_due) {
             let Some(Round { mut queries, .. }) = self.rounds.remove(place) else { break };
             for query in queries.extract_if(.., |query| matches!(query.reader, Reader::Index)) {

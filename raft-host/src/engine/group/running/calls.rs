@@ -179,6 +179,7 @@ impl Running {
         self.pursue_waits(context);
         self.forget_late_commands(context);
         self.tick_window(context);
+        self.calls.reads.tick(self.last_index());
         if self.calls.is_empty() {
             return;
         }

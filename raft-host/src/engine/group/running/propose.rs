@@ -83,7 +83,7 @@ impl Running {
             self.calls.reads.next_request(context.now(), context.election_timeout() / 2)
             && self.node.read_index(request).is_ok()
         {
-            self.calls.reads.on_asked(context.now());
+            self.calls.reads.on_asked(context.now(), self.last_index());
         }
         Ok(())
     }
