@@ -122,6 +122,23 @@ def test_a_replay_calls_next_deadline_after_the_same_commands(tmp_path, single_t
             assert group.read(lambda alarm: set(alarm.seen)) == set(range(20))
 
 
+def test_a_replay_with_timers_is_one_batch_that_fails_as_a_whole(tmp_path):
+    class Failing(Alarm):
+        def next_deadline(self):
+            assert self.due != 1e12 + 5, "on purpose"
+
+    with raft.Host(tmp_path, **ALONE) as host:
+        host.group(alarm := Alarm())
+        for number in range(20):
+            alarm.set(1e12 + number)
+    with (
+        raft.Host(tmp_path, **ALONE) as host,
+        pytest.raises(raft.RaftError, match="on purpose") as failure,
+    ):
+        host.group(Failing()).barrier()
+    assert "command 6" not in str(failure.value)
+
+
 @pytest.mark.parametrize("due", ["soon", float("nan")])
 def test_an_invalid_next_deadline_result_stops_the_member(host, due):
     host.group(alarm := Alarm())

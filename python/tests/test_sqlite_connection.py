@@ -115,6 +115,26 @@ def test_a_hidden_failure_in_a_timer_stops_the_member(tmp_path):
             group.wait_for_newer(1)
 
 
+def test_a_replay_does_not_ask_for_the_deadline_after_each_entry(tmp_path):
+    calls = []
+
+    class Timed(Scripted):
+        def next_deadline(self):
+            calls.append(None)
+
+        def on_deadline(self, at):
+            raise AssertionError
+
+    with started(tmp_path, Timed) as group:
+        for _ in range(100):
+            group.propose(sql("INSERT INTO t (n) VALUES (1)"))
+    (tmp_path / "db").unlink()
+    calls.clear()
+    with started(tmp_path, Timed) as group:
+        assert query(group, "SELECT count(*) FROM t") == [(100,)]
+    assert len(calls) < 20
+
+
 def test_a_hidden_failure_in_a_migration_is_noticed(tmp_path):
     class Hiding(Scripted):
         migrations = (*Scripted.migrations, "INSERT INTO t (n) VALUES (1); SELECT hide()")

@@ -62,6 +62,9 @@ pub(super) struct Machine {
     /// Whether the last batch took [`LONG_BATCH`] or longer.
     is_busy: bool,
     has_timers: bool,
+    is_sqlite: bool,
+    /// The indexes of the commands in the next batch after which `next_deadline` runs, in order.
+    proposal_ends: Vec<u64>,
     /// The latest state machine version that the application supports. The field `version` holds
     /// the version that the group currently uses.
     supported: u32,
@@ -98,6 +101,8 @@ impl Machine {
             turn: Turn::default(),
             is_busy: false,
             has_timers,
+            is_sqlite,
+            proposal_ends: Vec::new(),
             supported,
             version: 1,
             deadline: None,
@@ -235,16 +240,23 @@ impl StateMachine for Machine {
         commands: &[(&[u8], Place)],
         results: &mut Vec<Result<Vec<u8>, ApplyError>>,
     ) {
+        let ends = std::mem::take(&mut self.proposal_ends);
+        let proposals = commands.split_inclusive(|(_, at)| ends.binary_search(&at.index).is_ok());
         let turn = self.is_busy.then(|| lock(&self.turn));
         let mut took = Duration::ZERO;
         let apply = |py: Python<'_>| {
             drop(turn);
             let began = Instant::now();
-            if !self.apply_all(py, commands, results)? {
-                return Ok(None);
+            let mut deadline = self.deadline;
+            for proposal in proposals {
+                if !self.apply_all(py, proposal, results)? {
+                    return Ok(None);
+                }
+                took = began.elapsed();
+                let asked = self.ask_deadline(py);
+                deadline = asked.map_err(|error| io::Error::other(self.failed(py, error)))?;
             }
-            took = began.elapsed();
-            self.ask_deadline(py).map_err(|error| io::Error::other(self.failed(py, error)))
+            Ok::<_, io::Error>(deadline)
         };
         let version = self.shared.format_version();
         let deadline = plain::with_format_version(version, || thread::attach(apply)?);
@@ -255,7 +267,10 @@ impl StateMachine for Machine {
             // error as an extra result, which the host treats as a failure of the whole batch. If
             // the error were attributed to one command, an operator could be told to skip the wrong
             // command.
-            Err(error) if results.len() > 1 => results.push(Err(error.into())),
+            Err(error) if results.len() > 1 => {
+                results.resize_with(commands.len(), || Ok(Vec::new()));
+                results.push(Err(error.into()));
+            }
             Err(error) => *results = vec![Err(error.into())],
         }
     }
@@ -269,9 +284,15 @@ impl StateMachine for Machine {
         self.deadline
     }
 
-    /// Python's `next_deadline` runs at the end of each batch, and released programs prune their
-    /// timers in it.
-    fn needs_equal_batches(&self) -> bool {
+    /// Released programs prune their timers in `next_deadline`, so all members must call it after
+    /// the same commands. An SQLite database refuses writes there, and is spared those calls.
+    fn note_end_of_proposal(&mut self, index: u64) {
+        if self.has_timers && !self.is_sqlite {
+            self.proposal_ends.push(index);
+        }
+    }
+
+    fn may_prune_timers(&self) -> bool {
         self.has_timers
     }
 

@@ -130,8 +130,8 @@ impl StateMachine for Confined<Box<dyn StateMachine>> {
         self.get_mut().set_format_version(version);
     }
 
-    fn needs_equal_batches(&self) -> bool {
-        self.get().needs_equal_batches()
+    fn note_end_of_proposal(&mut self, index: u64) {
+        self.get_mut().note_end_of_proposal(index);
     }
 
     fn run_read_function(&self, read: Box<dyn FnOnce() + Send>) {

@@ -125,7 +125,7 @@ impl Observed {
         // `next_deadline` has already run as part of the batch.
         if let Some(before) = &state
             && self.has_had_deadline.get()
-            && !machine.needs_equal_batches()
+            && !machine.may_prune_timers()
         {
             self.check_unchanged_by_next_deadline(before);
         }

@@ -163,10 +163,16 @@ pub trait StateMachine: Send {
         let _ = version;
     }
 
-    /// For language bindings: whether a batch must end with each host's commands in an entry, and
-    /// so at the same commands on all members.
+    /// For language bindings: in the next call of `apply_many`, the command `index` is the last of
+    /// one host's commands in an entry. Unlike batches, these end alike on all members.
     #[doc(hidden)]
-    fn needs_equal_batches(&self) -> bool {
+    fn note_end_of_proposal(&mut self, index: u64) {
+        let _ = index;
+    }
+
+    /// For language bindings: whether the test kit lets `next_deadline` change the state.
+    #[doc(hidden)]
+    fn may_prune_timers(&self) -> bool {
         false
     }
 

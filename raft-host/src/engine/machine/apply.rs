@@ -176,8 +176,8 @@ impl Application {
             if self.results.len() + plain.len() != end {
                 return Err(Failure::UnknownFormat);
             }
-            if machine.program.needs_equal_batches() {
-                apply_plain(machine, plain, &mut self.results)?;
+            if let Some((_, at)) = plain.last() {
+                machine.program.note_end_of_proposal(at.index);
             }
         }
         // The notes would blame a later entry for a crash in these commands.
