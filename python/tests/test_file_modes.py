@@ -38,7 +38,8 @@ def test_a_new_folder_and_a_restored_one_are_closed_to_other_users(tmp_path, uma
         group.propose("a")
         group.backup(tmp_path / "backup")
         assert mode(tmp_path / "new/host/raftcore-replay") == 0o660 & ~umask
-    assert_closed_to_others(tmp_path / "new", umask)
+    assert_closed_to_others(tmp_path / "new/host", umask)
+    assert mode(tmp_path / "new") == 0o777 & ~umask
     raft.restore_backup(tmp_path / "backup", tmp_path / "restored", **ALONE)
     assert_closed_to_others(tmp_path / "restored", umask)
 

@@ -42,7 +42,8 @@ def test_new_files_and_folders_are_closed_to_other_users(tmp_path, set_umask, um
         machine.persisted()
         machine.save_to(snapshot := Watching())
         machine.restore_from(Watching(snapshot.getvalue()))
-    folders = {(it, 0o770 & ~umask) for it in ("a", "b", "db-saving", "db-restoring")}
+    folders = {(it, 0o770 & ~umask) for it in ("db-saving", "db-restoring")}
+    folders |= {(parent, 0o777 & ~umask) for parent in ("a", "b")}
     assert seen == folders | {(it, 0o640 & ~umask) for it in ("db", "db-wal", "db-shm", "copy")}
 
 

@@ -247,13 +247,14 @@ pub fn sync_path(folder: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Creates a folder and its missing ancestors.
+/// Creates a private folder. Its missing ancestors get the usual mode, because other users may need
+/// to pass through them.
 fn create_folder(path: &Path) -> io::Result<()> {
     if path.is_dir() {
         return Ok(());
     }
-    path.parent().filter(|parent| *parent != Path::new("")).map_or(Ok(()), create_folder)?;
-    match retry(|| create_private_folder(path)) {
+    let parents = path.parent().map_or(Ok(()), |parent| retry(|| fs::create_dir_all(parent)));
+    match parents.and_then(|()| retry(|| create_private_folder(path))) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(error),
         _ => Ok(()),
     }

@@ -9,10 +9,9 @@ from pathlib import Path
 
 
 def create(path: Path) -> None:
-    """Create an empty file and its folders. What exists keeps its mode."""
-    for folder in reversed(path.parents):
-        if not folder.is_dir():
-            folder.mkdir(0o770, exist_ok=True)
+    """Create an empty file. What exists keeps its mode. Missing folders get the usual one, because
+    the program may keep other files in them."""
+    path.parent.mkdir(parents=True, exist_ok=True)
     # SQLite's own mode is 0o644, and its journals get the mode of their database. An existing file
     # must not be opened, because closing it would release this process's locks on it.
     with suppress(FileExistsError):
