@@ -6,6 +6,7 @@ keep the program running. It also keeps the process from ending while a call han
 
 from __future__ import annotations
 
+import atexit
 import re
 import threading
 import time
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 _EXIT_SECONDS = 5.0
 
 _workers: weakref.WeakKeyDictionary[threading.Thread, Worker] = weakref.WeakKeyDictionary()
+_stopped_at_exit: list[threading.Thread] = []
 
 
 class WorkerStoppedError(StoppedError):
@@ -35,6 +37,25 @@ def is_thread_refused(error: BaseException) -> bool:
     """Whether this is the error of Python 3.12.0 to 3.12.2, which start no thread once the main
     thread has returned."""
     return isinstance(error, RuntimeError) and "new thread at interpreter shutdown" in str(error)
+
+
+class _DaemonThread(threading.Thread):
+    """A daemon thread that does not pass this on. A thread that a storage starts takes `daemon`
+    from the current thread, and would otherwise be cut off at the exit."""
+
+    def __init__(self, target: Callable[[], None], name: str) -> None:
+        super().__init__(target=target, name=name, daemon=True)
+        self._is_creator_daemon = threading.current_thread().daemon
+        self._is_in_run = False
+
+    @property
+    def daemon(self) -> bool:  # type: ignore[override]
+        is_asked_by_call = self._is_in_run and threading.current_thread() is self
+        return self._is_creator_daemon if is_asked_by_call else True
+
+    def run(self) -> None:
+        self._is_in_run = True
+        super().run()
 
 
 class Worker:
@@ -51,7 +72,7 @@ class Worker:
 
     def start(self) -> None:
         """Start the thread. If it is too late for that, `submit` runs the calls itself."""
-        thread = threading.Thread(target=self._run_queued, name=self._name, daemon=True)
+        thread = _DaemonThread(self._run_queued, self._name)
         _workers[thread] = self
         try:
             thread.start()
@@ -110,18 +131,32 @@ def run_in_new_worker(call: Callable[..., Any], *arguments: object) -> Future[An
 def _stop_workers() -> None:
     """Stop the workers between two calls, so that the exit cuts off only a write that hangs."""
     threads = [it for it in threading.enumerate() if it in _workers and it.is_alive()]
-    has_node_thread = any(re.fullmatch(r"raftcore-\d+", it.name) for it in threading.enumerate())
+    _stopped_at_exit.extend(threads)
     for thread in threads:
-        _workers[thread].stop()
+        _workers.pop(thread).stop()
     end = time.monotonic() + _EXIT_SECONDS
+    for thread in threads:
+        thread.join(end - time.monotonic())
+
+
+def _after_exit_handlers() -> None:
+    """Stop the workers that the program's exit handlers have started."""
+    has_node_thread = any(re.fullmatch(r"raftcore-\d+", it.name) for it in threading.enumerate())
     try:
-        for thread in threads:
-            thread.join(end - time.monotonic())
+        _stop_workers()
     finally:
-        if threads or has_node_thread:
+        if _stopped_at_exit or has_node_thread:
             # The callbacks of an open node may still print.
             unbuffer("stdout")
             unbuffer("stderr")
 
 
-handlers.append(_stop_workers)
+handlers.append(_after_exit_handlers)
+
+# The program's exit handlers may close a storage, so the workers stop before them. `atexit` runs
+# the latest handler first, so ours is registered when the main thread returns. Python has no public
+# hook for that moment. This is the one of `ThreadPoolExecutor`, and it fails once that has passed.
+try:
+    vars(threading)["_register_atexit"](atexit.register, _stop_workers)
+except (KeyError, RuntimeError):
+    atexit.register(_stop_workers)

@@ -46,8 +46,8 @@ storages = pytest.mark.parametrize("storage", ["Own()", "durable()"])
 
 @pytest.fixture
 def output(tmp_path):
-    def run(program):
-        command = [sys.executable, "-c", PRELUDE + textwrap.dedent(program)]
+    def run(program, prefix=""):
+        command = [sys.executable, "-c", prefix + PRELUDE + textwrap.dedent(program)]
         done = subprocess.run(
             command, cwd=tmp_path, capture_output=True, text=True, timeout=120, check=False
         )
@@ -106,9 +106,28 @@ def test_callbacks_use_to_thread_after_the_main_thread(output):
     assert output(program) == "compacted True\n"
 
 
-def test_an_exit_handler_can_use_a_node(output):
-    program = "atexit.register(lambda: use(node)); node = start(durable())"
-    assert output(program) == "compacted True\n"
+def test_no_storage_call_runs_during_an_exit_handler(output):
+    program = """
+    def persist(ready):
+        if ready.entries:
+            began.set()
+            time.sleep(0.3)
+            print("written")
+    def handler():
+        print("handler")
+        try:
+            node.propose(b"late").result()
+        except raftcore.StoppedError:
+            print("stopped")
+        node.close()
+    began, storage = threading.Event(), Own()
+    node = start(storage)
+    atexit.register(handler)
+    storage.persist = persist
+    node.propose(b"begun")
+    began.wait()
+    """
+    assert output(program).split() == ["written", "handler", "stopped"]
 
 
 @pytest.mark.parametrize(("seconds", "limit", "expected"), [(0.3, 60, "()"), (9999, 0.1, "(")])
@@ -146,6 +165,27 @@ def test_the_exit_does_not_abort_while_apply_prints(output, monkeypatch):
     began.wait()
     """
     assert output(program)
+
+
+def test_the_exit_waits_for_a_thread_that_the_storage_has_started(output):
+    program = """
+    class Uploading(Own):
+        def load(self):
+            after_main(lambda: (time.sleep(0.3), print("uploaded")))
+            return super().load()
+    async def serve():
+        from raftcore.aio import Node
+        async with make(Node, Uploading()):
+            pass
+    asyncio.run(serve())
+    """
+    assert output(program) == "uploaded\n"
+
+
+def test_a_kept_standard_stream_loses_no_line_at_the_exit(output, monkeypatch):
+    monkeypatch.delenv("PYTHONUNBUFFERED", raising=False)
+    prefix = "import atexit, sys; atexit.register(sys.stdout.write, 'last line\\n')"
+    assert output("node = start(Own())", prefix) == "last line\n"
 
 
 def test_a_worker_ends_when_its_owner_is_freed():
