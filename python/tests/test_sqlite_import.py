@@ -317,6 +317,12 @@ def test_a_file_that_lacks_a_part_of_the_migration_is_refused(source, migration,
     assert_refused(source, f"lacks the {part}", with_scripts(migration))
 
 
+def test_a_partial_unique_index_on_another_column_is_refused(source):
+    write_file(source, f"{TABLE} CREATE UNIQUE INDEX j ON t (a) WHERE b")
+    kind = with_scripts(f"{TABLE} CREATE UNIQUE INDEX j ON t (b) WHERE b")
+    assert_refused(source, r"lacks the partial unique index j on t \(b\)", kind)
+
+
 def test_an_export_needs_only_the_tables_and_columns_of_its_migrations(source, tmp_path):
     kind = with_scripts(f"{FILLED} CREATE INDEX i ON t (b); CREATE VIEW v AS SELECT * FROM gone")
     with started(tmp_path / "old", kind) as group:

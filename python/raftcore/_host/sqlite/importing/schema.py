@@ -41,8 +41,9 @@ class Schema:
         keys = [_names(db, f"{_COLUMNS} WHERE pk ORDER BY 1", name)]
         keys += [_names(db, _INDEXED, index) for index in _names(db, _UNIQUE_INDEXES, name)]
         self._parts += [f"the unique key {table} ({', '.join(key)})" for key in keys if key]
-        partial = _names(db, _PARTIAL_UNIQUE_INDEXES, name)
-        self._parts += [f"the partial unique index {index}" for index in partial]
+        for index in _names(db, _PARTIAL_UNIQUE_INDEXES, name):
+            columns = ", ".join(_names(db, _INDEXED, index))
+            self._parts.append(f"the partial unique index {index} on {table} ({columns})")
 
     def check_has_columns(self, expected: Schema) -> None:
         for table, columns in expected._columns.items():
