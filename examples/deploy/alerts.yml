@@ -59,6 +59,7 @@ groups:
 
       # A process that fails to start, for example because its data folder is damaged, serves no
       # metrics. `up` ends with the target, as after a planned removal or a pod's new IP address.
+      # If you federate the hosts' metrics, include `up`.
       - alert: RaftcoreHostGone
         expr: >-
           max by (job, instance) (last_over_time(raftcore_host_connections[1h]))

@@ -22,8 +22,8 @@ _DEFINITIONS = (
 _WRITES = (sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_DELETE)
 _STATISTICS = ("sqlite_stat1", "sqlite_stat4")
 _SECOND_WRITER = (
-    "another connection has written to the SQLite file, or locked it: end that program, and "
-    "restart this member, which then rebuilds the file"
+    "another connection has written to the SQLite file, checkpointed it or locked it: end that "
+    "program, and restart this member, which then rebuilds the file"
 )
 
 
