@@ -32,8 +32,10 @@ def unbuffer(name: str) -> None:
     with contextlib.suppress(OSError, ValueError):
         raw = open(stream.fileno(), "wb", buffering=0, closefd=False)  # noqa: SIM115
         unbuffered = io.TextIOWrapper(raw, stream.encoding, stream.errors, write_through=True)
-        # This flushes. Python will not do so again, although the program may have kept the stream.
-        stream.reconfigure(line_buffering=True)
+        stream.flush()
+        # Python will not flush this stream again, although the program may have kept it.
+        if isinstance(stream, io.TextIOWrapper):
+            stream.reconfigure(line_buffering=True)
         _replaced.append(stream)
         setattr(sys, name, unbuffered)
         setattr(sys, f"__{name}__", unbuffered)

@@ -184,8 +184,20 @@ def test_the_exit_waits_for_a_thread_that_the_storage_has_started(output):
 
 def test_a_kept_standard_stream_loses_no_line_at_the_exit(output, monkeypatch):
     monkeypatch.delenv("PYTHONUNBUFFERED", raising=False)
-    prefix = "import atexit, sys; atexit.register(sys.stdout.write, 'last line\\n')"
-    assert output("node = start(Own())", prefix) == "last line\n"
+    prefix = "import atexit, sys; out = sys.stdout; atexit.register(lambda: print('end', file=out))"
+    assert output("node = start(Own())", prefix) == "end\n"
+
+
+def test_the_exit_accepts_a_standard_stream_of_another_class(output):
+    program = """
+    import sys
+    from types import SimpleNamespace
+    names = ("write", "flush", "fileno", "encoding", "errors")
+    sys.stdout = sys.__stdout__ = SimpleNamespace(**{it: getattr(sys.stdout, it) for it in names})
+    node = start(Own())
+    print("end")
+    """
+    assert output(program) == "end\n"
 
 
 def test_a_worker_ends_when_its_owner_is_freed():
