@@ -134,6 +134,10 @@ impl StateMachine for Confined<Box<dyn StateMachine>> {
         self.get_mut().note_end_of_proposal(index);
     }
 
+    fn may_prune_timers(&self) -> bool {
+        self.get().may_prune_timers()
+    }
+
     fn run_read_function(&self, read: Box<dyn FnOnce() + Send>) {
         self.get().run_read_function(read);
     }
