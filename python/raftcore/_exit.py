@@ -33,9 +33,9 @@ def unbuffer(name: str) -> None:
         raw = open(stream.fileno(), "wb", buffering=0, closefd=False)  # noqa: SIM115
         unbuffered = io.TextIOWrapper(raw, stream.encoding, stream.errors, write_through=True)
         stream.flush()
+        _replaced.append(stream)
         # Python will not flush this stream again, although the program may have kept it.
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(line_buffering=True)
-        _replaced.append(stream)
         setattr(sys, name, unbuffered)
         setattr(sys, f"__{name}__", unbuffered)
