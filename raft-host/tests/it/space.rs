@@ -447,13 +447,17 @@ fn a_disk_that_stays_full_causes_no_false_reports_of_free_space_or_stuck_timers(
 
 #[test]
 fn a_disk_that_has_space_only_for_a_moment_still_counts_as_full() {
-    let mut load = Load::new(1, 1, small_files);
-    load.fill_from_outside();
-    load.disk(1).set_capacity(None);
-    load.engines.run(TICK + ELECTION_TIMEOUT / 2);
-    assert_eq!(load.count_warnings(1, "has space again"), 0);
-    load.engines.run(ELECTION_TIMEOUT);
-    assert_eq!(load.count_warnings(1, "has space again"), 1);
+    // The log looks for space once in an election timeout, so try each tick of that period.
+    for ticks in 0..10 {
+        let mut load = Load::new(1, 1, small_files);
+        load.fill_from_outside();
+        load.engines.run(ticks * TICK);
+        load.disk(1).set_capacity(None);
+        load.engines.run(TICK + ELECTION_TIMEOUT / 2);
+        assert_eq!(load.count_warnings(1, "has space again"), 0);
+        load.engines.run(if ticks == 0 { ELECTION_TIMEOUT } else { ELECTION_TIMEOUT * 3 / 2 });
+        assert_eq!(load.count_warnings(1, "has space again"), 1);
+    }
 }
 
 #[test]
