@@ -29,7 +29,7 @@ def unbuffer(name: str) -> None:
     stream = getattr(sys, name)
     if stream is None or stream is not getattr(sys, f"__{name}__"):
         return
-    with contextlib.suppress(OSError, ValueError):
+    with contextlib.suppress(AttributeError, OSError, ValueError):
         raw = open(stream.fileno(), "wb", buffering=0, closefd=False)  # noqa: SIM115
         unbuffered = io.TextIOWrapper(raw, stream.encoding, stream.errors, write_through=True)
         stream.flush()

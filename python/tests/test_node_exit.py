@@ -188,12 +188,13 @@ def test_a_kept_standard_stream_loses_no_line_at_the_exit(output, monkeypatch):
     assert output("node = start(Own())", prefix) == "end\n"
 
 
-def test_the_exit_accepts_a_standard_stream_of_another_class(output):
-    program = """
+@pytest.mark.parametrize("names", ["write flush", "write flush fileno encoding errors"])
+def test_the_exit_accepts_a_standard_stream_of_another_class(output, names):
+    program = f"""
     import sys
     from types import SimpleNamespace
-    names = ("write", "flush", "fileno", "encoding", "errors")
-    sys.stdout = sys.__stdout__ = SimpleNamespace(**{it: getattr(sys.stdout, it) for it in names})
+    members = {{it: getattr(sys.stdout, it) for it in {names.split()}}}
+    sys.stdout = sys.__stdout__ = SimpleNamespace(**members)
     node = start(Own())
     print("end")
     """
