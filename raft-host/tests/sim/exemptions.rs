@@ -504,7 +504,7 @@ pub(crate) mod known_faults {
     /// A write that waited behind an overload may time out on a member that is ready, but has
     /// applied `lag` entries fewer than the member that is furthest ahead.
     ///
-    /// `HOST_SIM_STRICT=stays-behind HOST_SIM_OPERATOR=overload HOST_SIM_SEED=40`
+    /// `HOST_SIM_STRICT=stays-behind HOST_SIM_OPERATOR=overload HOST_SIM_SEED=48`
     pub(crate) fn is_sent_while_behind(call: &FailedCall, lag: u64) -> bool {
         // A member that keeps up is this many entries behind at most.
         const FEW_ENTRIES: u64 = 3;
