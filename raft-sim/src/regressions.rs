@@ -34,4 +34,9 @@ pub const REGRESSIONS: &[(u64, &str)] = &[
     ),
     (1_798_228_472_009_218, "a cancelled transfer left the group in a joint configuration"),
     (1_798_288_388_001_667, "transfer requests keep a leader with a hung disk from resigning"),
+    (
+        1_798_815_287_000_383,
+        "an election is due while an apply thread has compacted entries that it has not reported",
+    ),
+    (1_798_815_819_000_406, "a leadership transfer reaches a member in that state"),
 ];

@@ -53,7 +53,7 @@ pub(crate) fn on_fault(id: NodeId, fault: Option<&Fault>) -> Verdict {
 }
 
 /// Checks that a call's error has a valid cause. `may_blame_storage` is true if the disk cannot be
-/// read, or if its contents may be forged.
+/// read, if its contents may be forged, or if it has dropped entries that the call needs.
 pub(crate) fn on_error(
     id: NodeId,
     input: &Input<'_>,

@@ -6,7 +6,7 @@ mod tests;
 
 use raftcore::{
     Body, Entry, Error, Message, NodeId, Position, ReadOnly, Ready, Reply, RoleKind, Status,
-    VoteRequest,
+    Storage, StorageError, VoteRequest,
 };
 
 use crate::check::acknowledgements::Acknowledgements;
@@ -44,7 +44,14 @@ impl World {
         let Some(node) = &host.node else { return Ok(()) };
         contract::on_fault(host.id, node.fault())?;
         if let Some(error) = error {
-            let may_blame_storage = node.storage().reads_fail.get() || !self.plan.is_checked;
+            // A node cannot campaign while entries are compacted, but not yet reported as applied.
+            let may_campaign = matches!(input, Input::Tick | Input::Campaign)
+                || matches!(input, Input::Step(Message { body: Body::TimeoutNow, .. }));
+            let awaits_report = may_campaign
+                && matches!(error, Error::Storage(StorageError::Compacted))
+                && node.storage().first_index().is_ok_and(|it| it.0 > node.status().applied.0 + 1);
+            let may_blame_storage =
+                awaits_report || node.storage().reads_fail.get() || !self.plan.is_checked;
             contract::on_error(host.id, input, error, may_blame_storage)?;
         }
         let (after, last) = (node.status(), node.last_position());
