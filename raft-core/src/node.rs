@@ -197,9 +197,10 @@ impl<S: Storage> Node<S> {
     ///
     /// # Errors
     /// [`Error::Storage`] when the node was due to campaign and could not read the log to check for
-    /// a pending membership change. The tick then has no effect. That also happens if you have
-    /// compacted entries that you have not yet reported as applied, and ends with that report.
-    /// Until then, `campaign` and the `step` of a leadership transfer fail in the same way.
+    /// a pending membership change. The tick then has no effect.
+    ///
+    /// A known fault gives that error while entries are compacted, but not yet reported as applied.
+    /// `campaign` and the `step` of a leadership transfer then fail in the same way.
     pub fn tick(&mut self) -> Result<(), Error> {
         self.check_fault()?;
         self.raft.core.report_storage_warning();

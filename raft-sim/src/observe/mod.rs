@@ -44,7 +44,8 @@ impl World {
         let Some(node) = &host.node else { return Ok(()) };
         contract::on_fault(host.id, node.fault())?;
         if let Some(error) = error {
-            // A node cannot campaign while entries are compacted, but not yet reported as applied.
+            // A known fault (raft-host/tests/KNOWN_FAULTS.md): a campaign fails while entries are
+            // compacted, but not yet reported as applied.
             let may_campaign = matches!(input, Input::Tick | Input::Campaign)
                 || matches!(input, Input::Step(Message { body: Body::TimeoutNow, .. }));
             let awaits_report = may_campaign
