@@ -421,6 +421,17 @@ async def test_a_callback_holds_up_only_a_sharing_storage_and_warns(caplog, name
 
 
 @run
+async def test_a_storage_may_raise_any_error_for_an_unknown_attribute():
+    class WithSettings(SharedDatabase):
+        def __getattr__(self, name):
+            raise KeyError(name)
+
+    async with single(lambda entry: entry.data, WithSettings()) as node:
+        await node.wait_for_leader()
+        assert await node.propose(b"x") == b"x"
+
+
+@run
 async def test_the_warning_of_a_blocking_callback_names_the_cure_for_an_own_storage(caplog):
     async with single(lambda entry: time.sleep(11 * TICK), SharedDatabase()) as node:
         await node.wait_for_leader()

@@ -61,6 +61,12 @@ class Storage(Protocol):
         ...
 
 
+def _shares_nothing(storage: Any) -> bool:
+    # The attribute is no member of the protocol, because every storage would then need it.
+    # `hasattr` would call a storage's `__getattr__`, which may raise any exception.
+    return "shares_nothing" in dir(storage) and storage.shares_nothing is True
+
+
 def _is_retryable(error: FolderError) -> bool:
     """Whether the error is worth a retry: the disk is full, or the process is out of file
     descriptors or memory."""
@@ -89,8 +95,7 @@ class NodeLog:
             self._read = storage
         else:
             self._own = storage
-        # The attribute is no member of the protocol, because every storage would then need it.
-        may_share = self._own is not None and getattr(storage, "shares_nothing", False) is not True
+        may_share = self._own is not None and not _shares_nothing(storage)
         self.turns = Turns(tick_seconds) if may_share else None
         self._folder = storage.folder if isinstance(storage, DurableStorage) else None
         self._thread = Worker(f"{config.id}-log", self)
