@@ -267,7 +267,7 @@ MISTAKES = [
     ("a fast member ignores the wait of the majority", "overload::a_fast_member_does_not",
      "group/running/calls.rs", "self.health.from_leader.wait", "Duration::ZERO"),
     ("flow control wrongly forgets timed-out commands that are still uncommitted in the log",
-     "overload::commands_that_cannot_be_committed_do_not_pile", "group/running/calls.rs",
+     "overload::timed_out_commands_fill_a_followers_window", "group/running/calls.rs",
      "&& self.backlog.has_commit_advanced {", "{"),
     ("the leader wrongly keeps appending while its commit index is stuck",
      "overload::the_leader_names_the_cause", "group/running/propose.rs",

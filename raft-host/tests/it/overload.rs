@@ -129,6 +129,26 @@ fn commands_that_cannot_be_committed_do_not_pile_up_in_the_log() {
 }
 
 #[test]
+fn timed_out_commands_fill_a_followers_window_while_they_are_uncommitted() {
+    let mut engines = Engines::founded_with(4, 1, |options| options.snapshot_bytes = 1000);
+    [3, 4].into_iter().for_each(|host| engines.hang(host, true));
+    engines.write(1, &"x".repeat(2000));
+    engines.run(ELECTION_TIMEOUT);
+    let uncommitted = engines.propose_many(2, "x", 64);
+    engines.run(2 * CALL_TIMEOUT);
+    assert_eq!(outcomes(&engines, &uncommitted), [0, 0, 64]);
+
+    // The leader would refuse this command, so only the traffic shows whether it was forwarded.
+    let (command, before) = ("y".repeat(10_000), engines.bytes_sent);
+    let call = engines.propose(2, &command);
+    engines.run(TICK);
+    assert!(engines.bytes_sent - before < command.len());
+
+    [3, 4].into_iter().for_each(|host| engines.hang(host, false));
+    engines.wait(call).unwrap();
+}
+
+#[test]
 fn a_slow_follower_takes_no_more_entries_and_catches_up_from_a_snapshot() {
     let mut engines = Engines::founded_with(3, 1, |options| options.snapshot_bytes = 100_000);
     engines.hang(3, true);
