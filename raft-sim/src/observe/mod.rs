@@ -48,9 +48,12 @@ impl World {
             // compacted, but not yet reported as applied.
             let may_campaign = matches!(input, Input::Tick | Input::Campaign)
                 || matches!(input, Input::Step(Message { body: Body::TimeoutNow, .. }));
+            let status = node.status();
+            let unreported = status.applied.0 + 1..=host.applied;
             let awaits_report = may_campaign
+                && status.soft_state.role != RoleKind::Leader
                 && matches!(error, Error::Storage(StorageError::Compacted))
-                && node.storage().first_index().is_ok_and(|it| it.0 > node.status().applied.0 + 1);
+                && node.storage().first_index().is_ok_and(|it| unreported.contains(&(it.0 - 1)));
             let may_blame_storage =
                 awaits_report || node.storage().reads_fail.get() || !self.plan.is_checked;
             contract::on_error(host.id, input, error, may_blame_storage)?;
