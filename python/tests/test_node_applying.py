@@ -422,7 +422,15 @@ async def test_a_callback_holds_up_only_a_sharing_storage_and_warns(caplog, name
 
 @run
 async def test_a_storage_may_raise_any_error_for_an_unknown_attribute():
-    class WithSettings(SharedDatabase):
+    class WithSettings:
+        __slots__ = ()
+
+        def load(self):
+            return raft.MemoryStorage(voters=[1])
+
+        def persist(self, ready):
+            pass
+
         def __getattr__(self, name):
             raise KeyError(name)
 

@@ -63,8 +63,10 @@ class Storage(Protocol):
 
 def _shares_nothing(storage: Any) -> bool:
     # The attribute is no member of the protocol, because every storage would then need it.
-    # `hasattr` would call a storage's `__getattr__`, which may raise any exception.
-    return "shares_nothing" in dir(storage) and storage.shares_nothing is True
+    try:
+        return storage.shares_nothing is True
+    except Exception:  # A storage's `__getattr__` may raise anything, such as KeyError.
+        return False
 
 
 def _is_retryable(error: FolderError) -> bool:
