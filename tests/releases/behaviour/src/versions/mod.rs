@@ -39,7 +39,9 @@ release!(v0_1_2, core_0_1_2, log_0_1_2, "encoded.rs");
 release!(v0_1_3, core_0_1_3, log_0_1_3, "encoded.rs");
 #[cfg(feature = "older")]
 release!(v0_1_4, core_0_1_4, log_0_1_4, "encoded.rs");
+#[cfg(feature = "older")]
 release!(v0_1_5, core_0_1_5, log_0_1_5, "encoded.rs");
+release!(v0_1_6, core_0_1_6, log_0_1_6, "encoded.rs");
 
 /// A version of the library. An older version compares as less.
 #[derive(Clone, Copy, PartialEq, PartialOrd, Debug)]
@@ -50,6 +52,7 @@ pub enum Version {
     V0_1_3,
     V0_1_4,
     V0_1_5,
+    V0_1_6,
     Today,
 }
 
@@ -61,8 +64,15 @@ pub enum StorageKind {
 }
 
 impl Version {
-    const RELEASES: &[Self] =
-        &[Self::V0_1_0, Self::V0_1_1, Self::V0_1_2, Self::V0_1_3, Self::V0_1_4, Self::V0_1_5];
+    const RELEASES: &[Self] = &[
+        Self::V0_1_0,
+        Self::V0_1_1,
+        Self::V0_1_2,
+        Self::V0_1_3,
+        Self::V0_1_4,
+        Self::V0_1_5,
+        Self::V0_1_6,
+    ];
 
     /// The releases that this build contains: the last one, or with the feature `older` all.
     pub fn compared() -> &'static [Self] {
@@ -78,6 +88,7 @@ impl Version {
             Self::V0_1_3 => "0.1.3",
             Self::V0_1_4 => "0.1.4",
             Self::V0_1_5 => "0.1.5",
+            Self::V0_1_6 => "0.1.6",
             Self::Today => "today",
         }
     }
@@ -102,7 +113,9 @@ impl Version {
             Self::V0_1_3 => (v0_1_3::in_memory, v0_1_3::durable),
             #[cfg(feature = "older")]
             Self::V0_1_4 => (v0_1_4::in_memory, v0_1_4::durable),
+            #[cfg(feature = "older")]
             Self::V0_1_5 => (v0_1_5::in_memory, v0_1_5::durable),
+            Self::V0_1_6 => (v0_1_6::in_memory, v0_1_6::durable),
             Self::Today => (today::in_memory, today::durable),
             #[cfg(not(feature = "older"))]
             _ => panic!("{} needs the feature `older`", self.name()),

@@ -1,4 +1,4 @@
-//! The intended differences in behaviour between release 0.1.5 and the current version.
+//! The intended differences in behaviour between release 0.1.6 and the current version.
 //!
 //! To register one, add `known("what differs", &[(handler, Then::Continue)])` to the list, and give
 //! the reason in the handler's comment. A difference that only some releases or one storage show
@@ -6,5 +6,5 @@
 
 use super::Known;
 
-/// The differences from 0.1.5 and all earlier releases, on both storages.
+/// The differences from 0.1.6 and all earlier releases, on both storages.
 pub const IN_ALL: &[Known] = &[];
