@@ -480,6 +480,11 @@ typedef struct raftcore_host_options {
     uint32_t single_thread;
     /// Reserved; must be zero.
     uint32_t reserved4;
+    /// How often the host compares the members' states with raftcore_group_verify, in milliseconds.
+    /// A member checks once after it has started, and a leader after each interval in which
+    /// commands were applied. A difference only causes a warning and raises a metric. By default
+    /// there are no checks.
+    uint64_t verify_interval_ms;
 } raftcore_host_options;
 
 /* ------------------------------------------------------------------------------------------------
@@ -1812,7 +1817,7 @@ void raftcore_binding_report_failed_task(raftcore_group *group, uint64_t term);
 #define RAFTCORE_HOST_OPTIONS_INIT \
     {sizeof(raftcore_host_options), 0, NULL, 0, NULL, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, NULL, \
      NULL, 0, 0, NULL, NULL, NULL, 0, 0, NULL RAFTCORE_UNUSED, RAFTCORE_SLICE_INIT, 0, 0, 0, 0, \
-     0, 0, 0, 0}
+     0, 0, 0, 0, 0}
 #define RAFTCORE_NEW_GROUP_INIT {0, NULL, NULL, 0 RAFTCORE_UNUSED}
 #define RAFTCORE_SIMULATION_OPTIONS_INIT \
     {sizeof(raftcore_simulation_options), NULL, NULL, NULL, 0, 0, 0}

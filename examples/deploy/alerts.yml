@@ -89,6 +89,15 @@ groups:
         annotations:
           summary: "A member of group {{ $labels.group }} has lost its disk: add it again"
 
+      # Needs the option verify_interval. During a rolling upgrade, two programs may save different
+      # bytes for equal states. So keep `for` above the time of an upgrade and one more interval.
+      - alert: RaftcoreMembersDiffer
+        expr: max by (job, group) (max_over_time(raftcore_host_differing_members[5m])) > 0
+        for: 1h
+        labels: {severity: critical}
+        annotations:
+          summary: "The members of group {{ $labels.group }} differ: run raftcore verify"
+
       # Request ids expire only when commands are applied, so an idle group's ratio stays high.
       - alert: RaftcoreRequestIdsFill
         expr: raftcore_host_request_ids_ratio > 0.8 and changes(raftcore_host_applied_index[5m]) > 0

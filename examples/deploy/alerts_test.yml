@@ -212,6 +212,24 @@ tests:
             exp_annotations:
               summary: "A member of group 1 has lost its disk: add it again"
 
+  - name: members differ during an upgrade, and others for good although their host restarts
+    interval: 1m
+    input_series:
+      - series: 'raftcore_host_differing_members{group="1",instance="a"}'
+        values: 1x45 0x25
+      - series: 'raftcore_host_differing_members{group="2",instance="a"}'
+        values: 1x30 stale 0 1x38
+      - series: 'raftcore_host_differing_members{group="2",instance="b"}'
+        values: 0x70
+    alert_rule_test:
+      - {eval_time: 45m, alertname: RaftcoreMembersDiffer}
+      - eval_time: 61m
+        alertname: RaftcoreMembersDiffer
+        exp_alerts:
+          - exp_labels: {severity: critical, group: "2"}
+            exp_annotations:
+              summary: "The members of group 2 differ: run raftcore verify"
+
   - name: request ids fill their table, and then the group becomes idle
     interval: 1m
     input_series:

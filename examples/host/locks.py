@@ -106,7 +106,8 @@ def service(host: aio.Host, group: aio.Group[Locks]) -> FastAPI:
 
 
 async def main(id: int, port: int, addresses: list[str]) -> None:
-    async with aio.Host(f"locks-{id}", id=id, members=dict(enumerate(addresses, 1))) as host:
+    members = dict(enumerate(addresses, 1))
+    async with aio.Host(f"locks-{id}", id=id, members=members, verify_interval=60) as host:
         app = service(host, await host.group(Locks()))
         await uvicorn.Server(uvicorn.Config(app, port=port, timeout_graceful_shutdown=1)).serve()
 

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::io;
+use std::time::Duration;
 
 use raftcore_host::typed::{ApplyError, Group, NewGroup, StateMachine};
 use raftcore_host::{At, Host, Options};
@@ -92,6 +93,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let members = (1..=3).map(|id| (id, format!("127.0.0.1:{}", 7100 + id)));
     let mut options = Options::new(id, members);
     options.balance_leaders = true;
+    options.verify_interval = Some(Duration::from_secs(60));
     let host = Host::open(format!("shards-{id}"), &options)?;
     let store = Store::open(&host)?;
     for line in io::stdin().lines() {

@@ -59,6 +59,7 @@ def main(id: int, addresses: list[str], snapshot_entries: int | None) -> None:
         id=id,
         members=members,
         persist_interval=1,
+        verify_interval=60,
         snapshot_entries=snapshot_entries,
     )
     with database, host:

@@ -71,6 +71,8 @@ struct host_options {
     /// Whether one thread runs all state machines, reads and result callbacks. If so, one slow call
     /// delays all groups and their futures.
     bool single_thread = false;
+    /// How often the host compares the members' states, and warns if they differ. Default: never.
+    std::chrono::milliseconds verify_interval = {};
 };
 
 /// Describes a group to open with host::open_groups.
@@ -124,6 +126,8 @@ public:
         raw.request_window_ms = window < 0 ? 1 : static_cast<uint64_t>(window);
         raw.max_request_bytes = options.max_request_bytes;
         raw.persist_interval_ms = detail::milliseconds(options.persist_interval);
+        const auto interval = options.verify_interval.count();
+        raw.verify_interval_ms = interval < 0 ? 1 : static_cast<uint64_t>(interval);
         raw.balance_leaders = options.balance_leaders ? 1U : 0U;
         raw.disable_control = options.control ? 0U : 1U;
         raw.single_thread = options.single_thread ? 1U : 0U;

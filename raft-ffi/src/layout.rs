@@ -175,7 +175,7 @@ fn host_layouts() -> Vec<Layout> {
             event_user_data, event_finalizer, first_start, reserved2, cluster,
             #[cfg(target_arch = "arm")] unused,
             metadata, request_window_ms, max_request_bytes, persist_interval_ms, balance_leaders,
-            disable_control, reserved3, single_thread, reserved4,
+            disable_control, reserved3, single_thread, reserved4, verify_interval_ms,
         }
         raftcore_new_group {
             id, machine, members, member_count,

@@ -105,6 +105,10 @@ type Options struct {
 	// to a thread. A slow state machine delays all groups. OnEvent callbacks and background
 	// snapshot writes (see [Freezer]) still run on other threads.
 	SingleThread bool
+	// VerifyInterval is how often the host compares the members' states with [Group.Verify]. A
+	// member checks once after it has started, and a leader after each interval in which commands
+	// were applied. A difference only causes a warning and raises a metric. Default: no checks.
+	VerifyInterval time.Duration
 }
 
 // FirstStart selects what a host does when it opens a group for the first time, that is, when its
@@ -154,6 +158,7 @@ func Open(path string, options Options) (*Host, error) {
 	warnOfDuration(logger, "ElectionTimeout", options.ElectionTimeout)
 	warnOfDuration(logger, "PersistInterval", options.PersistInterval)
 	warnOfDuration(logger, "RequestWindow", options.RequestWindow)
+	warnOfDuration(logger, "VerifyInterval", options.VerifyInterval)
 	tls := options.TLS
 	if tls == nil {
 		tls = &TLS{}
@@ -171,7 +176,7 @@ func Open(path string, options Options) (*Host, error) {
 		Metadata:                options.Metadata, BalanceLeaders: options.BalanceLeaders,
 		PersistInterval: options.PersistInterval, RequestWindow: options.RequestWindow,
 		MaxRequestBytes: options.MaxRequestBytes, DisableControl: options.DisableControl,
-		SingleThread: options.SingleThread, Logger: logger,
+		SingleThread: options.SingleThread, VerifyInterval: options.VerifyInterval, Logger: logger,
 		OnEvent: func(raw capi.Event) {
 			event := Event(raw)
 			event.log(logger)

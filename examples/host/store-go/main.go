@@ -114,6 +114,7 @@ func main() {
 	member := flag.String("join", "", "the URL of a member to join; if empty, start a new store")
 	flag.Parse()
 	options := host.Options{ID: *id, Members: map[uint64]string{*id: *raft}, Metadata: *web}
+	options.VerifyInterval = time.Minute
 	if *member != "" {
 		options.Members, options.Listen = nil, *raft
 		go join(*member, url.Values{"id": {fmt.Sprint(*id)}, "address": {*raft}})

@@ -58,6 +58,8 @@ try {
     options.listen = address_of(options.id);
     // This limits the changes that the store holds in memory, and the replay after a crash.
     options.persist_interval = 1s;
+    // Commands wait while a check reads the whole database, so checks are rare.
+    options.verify_interval = 10min;
 
     // The log and the database belong together: move or delete only their common parent folder.
     const std::string folder = "store-" + std::to_string(options.id);

@@ -23,7 +23,7 @@ log.setLevel(logging.INFO)
 # ANCHOR: host
 @contextmanager
 def hosting() -> Iterator[None]:
-    with raftcore.Host(FOLDER, id=ID, members=MEMBERS) as host:
+    with raftcore.Host(FOLDER, id=ID, members=MEMBERS, verify_interval=60) as host:
         group = host.group(Guestbook())
         with raftcore.share(group, SOCKET), group.lead(partial(report, group)):
             log.info("has the host")

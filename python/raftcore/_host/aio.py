@@ -84,6 +84,7 @@ class _Options(TypedDict, total=False):
     balance_leaders: bool
     metadata: bytes | str | None
     persist_interval: float | None
+    verify_interval: float | None
     request_window: float | None
     max_request_bytes: int | None
     segment_bytes: int | None

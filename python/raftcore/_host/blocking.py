@@ -105,6 +105,10 @@ class Host:
     are remembered for `request_window` seconds (default 600). `max_request_bytes` (default 64 MiB)
     limits the size of the table that holds them.
 
+    With `verify_interval`, the host calls `Group.verify` after a start, and as the leader at that
+    interval in seconds, and warns of members that differ. Without it, only a small
+    `raftcore.sqlite.Database` is checked, each minute. `math.inf` turns all checks off.
+
     With `single_thread`, the same thread runs all state machines and read functions until the host
     closes. They can then share objects and use `threading.local`, but a slow call delays all
     groups. Other threads still run `on_event` and the snapshot writer returned by `freeze`.
@@ -140,6 +144,7 @@ class Host:
         balance_leaders: bool = False,
         metadata: bytes | str | None = None,
         persist_interval: float | None = None,
+        verify_interval: float | None = None,
         request_window: float | None = None,
         max_request_bytes: int | None = None,
         segment_bytes: int | None = None,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::{PyTypeError, PyValueError};
@@ -61,6 +62,12 @@ fn first_start(name: &str, value: &Bound<'_, PyAny>) -> PyResult<FirstStart> {
     }
 }
 
+/// Converts a number of seconds, where `math.inf` means never.
+fn interval(name: &str, value: &Bound<'_, PyAny>) -> PyResult<Duration> {
+    let is_never = value.extract::<f64>().is_ok_and(|it| it == f64::INFINITY);
+    if is_never { Ok(Duration::MAX) } else { seconds(name, value) }
+}
+
 /// Sets the options from a dict of keyword arguments.
 pub(super) fn set_options(options: &mut Options, given: &Bound<'_, PyDict>) -> PyResult<()> {
     for (name, value) in given {
@@ -81,6 +88,7 @@ pub(super) fn set_options(options: &mut Options, given: &Bound<'_, PyDict>) -> P
             "single_thread" => options.single_thread = argument(name, "a bool", value)?,
             "metadata" => options.metadata = bytes_or_text(name, value)?,
             "persist_interval" => options.persist_interval = Some(seconds(name, value)?),
+            "verify_interval" => options.verify_interval = Some(interval(name, value)?),
             "request_window" => options.request_window = seconds(name, value)?,
             "max_request_bytes" => options.max_request_bytes = number(name, value)?,
             "segment_bytes" => options.log.segment_bytes = number(name, value)?,

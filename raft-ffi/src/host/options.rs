@@ -147,6 +147,11 @@ pub struct raftcore_host_options {
     pub single_thread: u32,
     /// Reserved; must be zero.
     pub reserved4: u32,
+    /// How often the host compares the members' states with raftcore_group_verify, in milliseconds.
+    /// A member checks once after it has started, and a leader after each interval in which
+    /// commands were applied. A difference only causes a warning and raises a metric. By default
+    /// there are no checks.
+    pub verify_interval_ms: u64,
 }
 
 sized!(raftcore_host_options since first_start);
@@ -190,6 +195,7 @@ impl raftcore_host_options {
         reserved3: 0,
         single_thread: 0,
         reserved4: 0,
+        verify_interval_ms: 0,
     };
 }
 
@@ -281,6 +287,9 @@ pub(super) unsafe fn read(options: *const raftcore_host_options) -> Result<Optio
     }
     if given.persist_interval_ms != 0 {
         options.persist_interval = Some(Duration::from_millis(given.persist_interval_ms.into()));
+    }
+    if given.verify_interval_ms != 0 {
+        options.verify_interval = Some(Duration::from_millis(given.verify_interval_ms));
     }
     options.balance_leaders = sized::switch(given.balance_leaders, "options->balance_leaders")?;
     options.control = !sized::switch(given.disable_control, "options->disable_control")?;

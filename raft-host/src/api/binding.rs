@@ -1,6 +1,10 @@
 //! Extra functions for the language bindings. They are not part of the public API.
 
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
 use crate::api::group::Group;
+use crate::api::opening::NewGroup;
 use crate::engine::{OperationKind, Reader};
 use crate::runtime::calls::Callback;
 pub use crate::runtime::calls::number_of;
@@ -26,6 +30,11 @@ pub fn try_upgrade(group: &Group, trial: Box<dyn FnOnce() + Send>, callback: Cal
         Err(error) => callback(Err(error)),
     };
     group.start(OperationKind::CheckUpgrade, Box::new(on_checked));
+}
+
+/// While `wish` is set, a host without the option `verify_interval` checks the group each minute.
+pub fn verify_by_default(group: &mut NewGroup, wish: Arc<AtomicBool>) {
+    group.wish = Some(wish);
 }
 
 /// Cancels the call with this [number](number_of), if it is a read or only waits for a condition.

@@ -10,6 +10,7 @@ use crate::engine::OperationKind;
 use crate::runtime::calls::Callback;
 use crate::runtime::check_members;
 use crate::runtime::pending::{Pending, blocking};
+use crate::runtime::verifier::schedule::Wish;
 use crate::types::error::{Answer, Error};
 use crate::types::lock;
 use crate::types::state_machine::StateMachine;
@@ -22,6 +23,7 @@ pub struct NewGroup {
     id: u64,
     machine: Box<dyn StateMachine>,
     members: Option<BTreeMap<u64, String>>,
+    pub(super) wish: Option<Wish>,
 }
 
 impl NewGroup {
@@ -29,7 +31,7 @@ impl NewGroup {
     /// [`Options::members`](crate::Options::members).
     #[must_use]
     pub fn new(id: u64, machine: Box<dyn StateMachine>) -> Self {
-        Self { id, machine, members: None }
+        Self { id, machine, members: None, wish: None }
     }
 
     /// Gives the group its own initial members, with their addresses. The list must be the same on
@@ -131,7 +133,8 @@ impl Host {
         });
     }
 
-    fn open_group(&self, NewGroup { id, machine, members }: NewGroup, callback: Callback<Group>) {
+    fn open_group(&self, new: NewGroup, callback: Callback<Group>) {
+        let NewGroup { id, machine, members, wish } = new;
         let link = self.link();
         let group = Group::new(id, Arc::clone(link), link.timeout);
         let open = OperationKind::Open { machine: link.confine_machine(machine), members };
@@ -140,7 +143,7 @@ impl Host {
         // callback on the same thread, so that it runs after the drop.
         let callback = link.on_single_thread(callback);
         let on_opened = |_| {
-            group.link.on_opened(group.id, Arc::clone(&group.is_outdated));
+            group.link.on_opened(group.id, Arc::clone(&group.is_outdated), wish);
             group
         };
         link.start_operation(id, OPEN_TIMEOUT, open, converting(callback, on_opened));

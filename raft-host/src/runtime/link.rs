@@ -17,6 +17,7 @@ use super::port::Port;
 use super::single::Single;
 use super::task::Task;
 use super::tls::Expiry;
+use super::verifier::schedule::{Schedule, Wish};
 use crate::engine::{Ask, Done, Operation, OperationKind, Request, SharedStatus};
 use crate::runtime::calls::{Call, Callback, Calls, FORKED};
 use crate::types::error::Error;
@@ -69,6 +70,7 @@ pub(crate) struct Link {
     /// other metrics.
     pub(super) apply_times: Mutex<Histogram>,
     pub(super) expiry: Mutex<Expiry>,
+    pub(super) verifier: Mutex<Schedule>,
     /// The id of the process that opened the host. Used to detect a forked child, in which the
     /// host's threads do not exist.
     pub(super) process: u32,
@@ -121,6 +123,7 @@ impl Link {
             turns: AtomicU64::new(0),
             apply_times: Mutex::default(),
             expiry: Mutex::default(),
+            verifier: Mutex::new(Schedule::new(options.verify_interval)),
             process: this_process(),
             has_ended: AtomicBool::new(false),
         }
@@ -266,10 +269,12 @@ impl Link {
     /// Called when a group is opened. All handles from one opening of a group share an
     /// `is_outdated` flag. This function stores the new flag. If the group was opened before, it
     /// also sets the previous flag, which invalidates the old handles.
-    pub(crate) fn on_opened(&self, group: u64, is_outdated: Arc<AtomicBool>) {
+    pub(crate) fn on_opened(&self, group: u64, is_outdated: Arc<AtomicBool>, wish: Option<Wish>) {
         if let Some(earlier) = lock(&self.handles).insert(group, is_outdated) {
             earlier.store(true, Ordering::Relaxed);
         }
+        let now = self.now();
+        lock(&self.verifier).on_opened(group, wish, now);
     }
 
     pub(crate) fn index(&self, group: u64) -> u64 {
@@ -284,7 +289,9 @@ impl Link {
         }
         let apply_times = lock(&self.apply_times).clone();
         let (certificate_days, authority_days) = lock(&self.expiry).days_left();
-        Metrics { apply_times, certificate_days, authority_days, ..self.shared_status.metrics() }
+        let differing = lock(&self.verifier).differing();
+        let engine = self.shared_status.metrics();
+        Metrics { apply_times, certificate_days, authority_days, differing, ..engine }
     }
 }
 

@@ -27,6 +27,7 @@ mod stream;
 pub(crate) mod syncs;
 mod task;
 mod tls;
+pub(crate) mod verifier;
 mod warnings;
 mod workers;
 

@@ -116,10 +116,15 @@ impl Task {
         match self.work {
             Work::Replies(replies) => replies.into_iter().for_each(Reply::deliver),
             Work::Job(job) if !link.is_closing() || job.is_last_persist() => {
-                let began = (job.method() == Some(Method::Apply)).then(|| link.now());
+                let method = job.method();
+                let is_timed = matches!(method, Some(Method::Apply | Method::StateDigest));
+                let began = is_timed.then(|| link.now());
                 let done = job.run();
                 if let Some(time) = began.map(|began| link.now().saturating_sub(began)) {
-                    lock(&link.apply_times).observe(time);
+                    match method {
+                        Some(Method::Apply) => lock(&link.apply_times).observe(time),
+                        _ => lock(&link.verifier).on_digest(self.lane.group, time),
+                    }
                 }
                 return Some(done);
             }

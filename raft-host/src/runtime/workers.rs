@@ -45,7 +45,9 @@ pub(super) fn start_files(link: &Arc<Link>) -> io::Result<Sender<Job>> {
 
 /// Starts the watchdog thread. If a call into the application is slow, the watchdog moves the
 /// engine to another thread. It also warns about long calls, and times out pending requests while
-/// the engine is blocked on the disk. The watchdog never runs application code itself. `single` is
+/// the engine is blocked on the disk. It starts the checks of `verify_interval`.
+///
+/// The watchdog never runs application code itself. `single` is
 /// the queue of the thread that runs callbacks if the option `single_thread` is set. The watchdog
 /// holds the queue to keep that thread alive.
 pub(super) fn start_watch(
@@ -65,6 +67,7 @@ pub(super) fn start_watch(
                 link.pool.report_long_tasks(link);
                 link.single.report_long_task(link);
                 stall.check(link);
+                link.continue_verifying();
                 let overdue = link.calls.expire(now.saturating_sub(GRACE), &reason);
                 if !overdue.is_empty() {
                     link.pool.run_aside(overdue.into_iter().map(Task::from), link);

@@ -1,5 +1,6 @@
 //! The host's metrics, and their Prometheus text format.
 
+use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
 use crate::types::histogram::Histogram;
@@ -42,6 +43,8 @@ pub struct Metrics {
     /// Days until the earliest expiry of a certificate in the certificate authority (CA) file;
     /// negative afterwards. `None` without TLS.
     pub authority_days: Option<f64>,
+    /// The number of members that the automatic checks have found to differ, by group id.
+    pub(crate) differing: BTreeMap<u64, usize>,
 }
 
 /// The text format of Prometheus, version 0.0.4.
@@ -95,6 +98,10 @@ impl Metrics {
         gauge("lost_members", "Members that have lost their disk.", |it| {
             it.members.iter().filter(|member| member.is_lost).count() as u64
         })?;
+        let help = "Members whose state differed in a check of this host, and was not equal since.";
+        let count = |it: &Status| self.differing.get(&it.group).unwrap_or(&0);
+        let line = |it: &Status| (format!("{{group=\"{}\"}}", it.group), count(it));
+        put(f, "differing_members", "gauge", help, self.groups.iter().map(line))?;
         let help = "Size of the table of request ids, as a fraction of max_request_bytes.";
         let line = |it: &Status| (format!("{{group=\"{}\"}}", it.group), it.request_ids_ratio);
         put(f, "request_ids_ratio", "gauge", help, self.groups.iter().map(line))

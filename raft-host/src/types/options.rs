@@ -100,6 +100,11 @@ pub struct Options {
     /// command to the next `persist` call. Default `None`: the state machine persists only before a
     /// snapshot, and when it is closed.
     pub persist_interval: Option<Duration>,
+    /// How often the host compares the members' states with [`verify`](crate::Group::verify). A
+    /// member checks once after it has started, and a leader after each interval in which commands
+    /// were applied. A difference only causes a warning and raises a metric. Equal states must have
+    /// equal [digests](crate::StateMachine::state_digest). Default `None`: no checks.
+    pub verify_interval: Option<Duration>,
     /// How long a group remembers the request id of a command that was proposed on this host. The
     /// time is measured by the group's clock ([`At::time`](crate::At::time)). Default 10 minutes.
     pub request_window: Duration,
@@ -154,6 +159,7 @@ impl Options {
             balance_leaders: false,
             metadata: Vec::new(),
             persist_interval: None,
+            verify_interval: None,
             request_window: Duration::from_secs(600),
             max_request_bytes: 64 << 20,
             tls: None,

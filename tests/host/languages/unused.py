@@ -35,6 +35,7 @@ RUST_NAMES = {
     "Options.election_timeout": "election_timeout_ms",
     "Options.persist_interval": "persist_interval_ms",
     "Options.request_window": "request_window_ms",
+    "Options.verify_interval": "verify_interval_ms",
     "Options.tls": "tls_key",
     "Options.log": "segment_bytes",
     "Status.member": "number",

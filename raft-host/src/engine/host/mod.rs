@@ -137,6 +137,9 @@ fn check_options(options: &Options) -> Result<(), Error> {
     if options.request_window.is_zero() {
         return Err(Error::misuse("`request_window` must be above zero"));
     }
+    if options.verify_interval == Some(Duration::ZERO) {
+        return Err(Error::misuse("`verify_interval` must be above zero"));
+    }
     if options.first_start == FirstStart::Found && !options.members.contains_key(&options.id) {
         let id = options.id;
         return Err(Error::misuse(format!(

@@ -15,7 +15,7 @@
 struct value {
     char text[1 << 14];
     size_t len;
-    uint32_t version;
+    uint32_t version, supported;
     char digest[64];
 };
 
@@ -66,6 +66,7 @@ static raftcore_status apply(void *it, const raftcore_command *command, raftcore
         if (says(command->data, "timer")) set_numbered(value, "due", command->time_us / 1000 + 50);
         if (says(command->data, "term")) set_numbered(value, "term", command->term);
         if (says(command->data, "version")) set_numbered(value, "version", value->version);
+        if (says(command->data, "supported")) set_numbered(value, "supported", value->supported);
         snprintf(text, sizeof text, "%lld", (long long)command->index);
         status = RAFTCORE_OK;
     }
@@ -197,6 +198,7 @@ static void set_option(raftcore_host_options *options, raftcore_address *members
     SET(request_window_ms, NUMBER(value))
     SET(max_request_bytes, NUMBER(value))
     SET(persist_interval_ms, NUMBER(value))
+    SET(verify_interval_ms, NUMBER(value))
     SET(balance_leaders, NUMBER(value))
     SET(single_thread, NUMBER(value))
     SET(on_event, print_event)
@@ -224,7 +226,7 @@ static raftcore_status open_slot(struct slot *slot, char **words)
     raftcore_state_machine machine = new_machine();
     slot->used = 1;
     slot->values[1] = machine.user_data;
-    machine.machine_version = NUMBER(version);
+    machine.machine_version = slot->values[1]->supported = NUMBER(version);
     if (digest != NULL) {
         snprintf(slot->values[1]->digest, sizeof slot->values[1]->digest, "%s", digest);
         machine.state_digest = state_digest;

@@ -29,6 +29,7 @@ struct value_register : raftcore::state_machine {
             if (data == "timer") value = "due:" + std::to_string(at.time.count() / 1000 + 50);
             if (data == "term") value = "term:" + std::to_string(at.term);
             if (data == "version") value = "version:" + std::to_string(version);
+            if (data == "supported") value = "supported:" + std::to_string(supported);
             results.push_back(data == "reject" ? applied::rejected("refused")
                                                : applied(std::to_string(at.index)));
         }
@@ -68,6 +69,8 @@ static void set_option(raftcore::host_options &options, const std::string &name,
         return void(options.election_timeout = raftcore::timeout(number));
     if (name == "request_window_ms")
         return void(options.request_window = raftcore::timeout(number));
+    if (name == "verify_interval_ms")
+        return void(options.verify_interval = raftcore::timeout(number));
     if (name == "persist_interval_ms")
         return void(options.persist_interval = raftcore::timeout(number));
     SET(id, number)

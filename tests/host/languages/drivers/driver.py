@@ -36,6 +36,8 @@ class Register(raftcore.StateMachine):
             command = f"term:{at.term}"
         if command == "version":
             command = f"version:{self.version}"
+        if command == "supported":
+            command = f"supported:{self.supported}"
         self.value = f"due:{int(at.time * 1000) + 50}" if command == "timer" else command
         return at.index
 

@@ -41,6 +41,7 @@ impl StateMachine for Register {
             b"timer" => self.set(format!("due:{}", at.time.as_millis() + 50)),
             b"term" => self.set(format!("term:{}", at.term)),
             b"version" => self.set(format!("version:{}", self.version.unwrap_or(1))),
+            b"supported" => self.set(format!("supported:{}", self.machine_version())),
             _ => self.set(String::from_utf8_lossy(command).into_owned()),
         }
         Ok(at.index.to_string().into())
@@ -115,6 +116,9 @@ fn set_option(options: &mut Options, name: &str, value: &str) {
         ("metadata", _) => options.metadata = value.into(),
         ("request_window_ms", _) => options.request_window = Duration::from_millis(number(value)),
         ("max_request_bytes", _) => options.max_request_bytes = number(value),
+        ("verify_interval_ms", _) => {
+            options.verify_interval = Some(Duration::from_millis(number(value)));
+        }
         ("persist_interval_ms", _) => {
             options.persist_interval = Some(Duration::from_millis(number(value)));
         }

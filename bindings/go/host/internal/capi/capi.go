@@ -131,7 +131,7 @@ type Options struct {
 	AllowUnencryptedNetwork, BalanceLeaders, DisableControl  bool
 	SingleThread                                             bool
 	Metadata                                                 string
-	PersistInterval, RequestWindow                           time.Duration
+	PersistInterval, RequestWindow, VerifyInterval           time.Duration
 	MaxRequestBytes                                          uint64
 	OnEvent                                                  func(Event)
 	Logger                                                   *slog.Logger
@@ -283,6 +283,9 @@ func Open(path string, o Options) (*Host, error) {
 		text := "PersistInterval and RequestWindow must not be negative"
 		return nil, &Error{Status: StatusMisuse, Text: text}
 	}
+	if o.VerifyInterval < 0 {
+		return nil, &Error{Status: StatusMisuse, Text: "VerifyInterval must not be negative"}
+	}
 	var memory arena
 	defer memory.free()
 	options := C.raftcore_host_options{
@@ -313,6 +316,7 @@ func Open(path string, o Options) (*Host, error) {
 		persist_interval_ms: saturated(o.PersistInterval),
 		request_window_ms:   C.uint64_t(roundedUp(o.RequestWindow)),
 		max_request_bytes:   C.uint64_t(o.MaxRequestBytes),
+		verify_interval_ms:  C.uint64_t(roundedUp(o.VerifyInterval)),
 	}
 	options.struct_size = C.size_t(unsafe.Sizeof(options))
 	// The library frees the cgo handle of OnEvent, even if opening the host fails.

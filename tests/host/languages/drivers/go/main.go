@@ -54,6 +54,9 @@ func (r *register) ApplyMany(commands []host.Command, results []host.Result) err
 		case "version":
 			r.value = fmt.Append(nil, "version:", r.version)
 			results[i].Answer = fmt.Append(nil, command.At.Index)
+		case "supported":
+			r.value = fmt.Append(nil, "supported:", r.supported)
+			results[i].Answer = fmt.Append(nil, command.At.Index)
 		case "reject":
 			results[i].Err = host.Rejection("refused")
 		case "timer":

@@ -1,0 +1,187 @@
+//! Tests the schedule of the automatic checks, in virtual time.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use super::schedule::Schedule;
+use crate::types::status::{MemberStatus, Status};
+use crate::types::verification::Verification;
+
+const INTERVAL: Duration = Duration::from_secs(10);
+
+/// The schedule of host 1, which has opened group 1. Host 2 leads.
+struct Fixture {
+    schedule: Schedule,
+    status: Status,
+    now: Duration,
+}
+
+impl Fixture {
+    fn new(members: u64) -> Self {
+        let member = |host| MemberStatus { host, is_voter: true, ..MemberStatus::default() };
+        let members = (1..=members).map(member).collect();
+        let ready = Status { is_ready: true, members, ..Status::default() };
+        let status = Status { group: 1, host: 1, leader: Some(2), ..ready };
+        let mut schedule = Schedule::new(Some(INTERVAL));
+        schedule.on_opened(1, None, Duration::ZERO);
+        Self { schedule, status, now: Duration::ZERO }
+    }
+
+    fn begin(&mut self) -> Option<u64> {
+        self.schedule.begin(self.now, |group| Some(Status { group, ..self.status.clone() }))
+    }
+
+    /// The seconds until the next check begins, or `None` if none does within an hour.
+    fn wait(&mut self) -> Option<u64> {
+        let start = self.now;
+        (0..3600).find(|seconds| {
+            self.now = start + Duration::from_secs(*seconds);
+            self.begin().is_some()
+        })
+    }
+
+    fn end(&mut self, differing: &[u64], silent: &[u64]) -> Option<Vec<u64>> {
+        let index = self.status.commands;
+        let found = Verification { index, differing: differing.into(), silent: silent.into() };
+        self.schedule.end(self.now, &self.status, Some(&found))
+    }
+
+    /// Runs the next check, and returns the hosts in its warning.
+    fn check(&mut self, differing: &[u64], silent: &[u64]) -> Option<Vec<u64>> {
+        self.wait().expect("a check should begin");
+        self.end(differing, silent)
+    }
+
+    fn metric(&self) -> usize {
+        self.schedule.differing().get(&1).copied().unwrap_or(0)
+    }
+}
+
+#[test]
+fn a_follower_checks_once_when_it_is_ready() {
+    let mut it = Fixture::new(3);
+    it.status.is_ready = false;
+    assert_eq!(it.wait(), None);
+    it.status.is_ready = true;
+    assert_eq!(it.wait(), Some(1));
+    assert_eq!(it.end(&[], &[]), None);
+    it.status.commands += 1;
+    assert_eq!(it.wait(), None);
+}
+
+#[test]
+fn a_leader_checks_again_only_after_commands() {
+    let mut it = Fixture::new(3);
+    it.status.leader = Some(1);
+    it.check(&[], &[]);
+    it.status.commands += 1;
+    assert_eq!(it.wait(), Some(10));
+    it.end(&[], &[]);
+    assert_eq!(it.wait(), None);
+}
+
+#[test]
+fn a_group_of_one_is_not_checked() {
+    assert_eq!(Fixture::new(1).wait(), None);
+}
+
+#[test]
+fn a_check_that_fails_or_has_silent_members_is_repeated_without_a_warning() {
+    let mut it = Fixture::new(3);
+    assert_eq!(it.check(&[], &[3]), None);
+    assert_eq!(it.wait(), Some(10));
+    assert_eq!(it.schedule.end(it.now, &it.status, None), None);
+    assert_eq!((it.wait(), it.metric()), (Some(10), 0));
+}
+
+#[test]
+fn a_slow_digest_lengthens_the_pause() {
+    let mut it = Fixture::new(3);
+    it.wait();
+    it.schedule.on_digest(1, Duration::from_secs(3));
+    it.schedule.on_digest(1, Duration::ZERO);
+    it.end(&[], &[3]);
+    assert_eq!(it.wait(), Some(300));
+    it.end(&[], &[3]);
+    assert_eq!(it.wait(), Some(10));
+}
+
+#[test]
+fn a_second_group_waits_for_the_running_check() {
+    let mut it = Fixture::new(3);
+    it.schedule.on_opened(2, None, it.now);
+    assert_eq!((it.begin(), it.wait()), (Some(1), None));
+    it.end(&[], &[3]);
+    assert_eq!(it.begin(), Some(2));
+}
+
+#[test]
+fn a_difference_counts_until_each_named_host_has_answered_equal() {
+    let mut it = Fixture::new(5);
+    assert_eq!((it.check(&[4, 5], &[]), it.metric()), (Some(vec![4, 5]), 2));
+    assert_eq!((it.check(&[], &[4, 5]), it.metric()), (None, 2));
+    assert_eq!((it.check(&[], &[5]), it.metric()), (None, 1));
+    assert_eq!((it.check(&[], &[]), it.metric()), (None, 0));
+    assert_eq!(it.wait(), None);
+}
+
+#[test]
+fn a_named_host_that_answers_alone_stays_named() {
+    let mut it = Fixture::new(3);
+    it.check(&[1], &[]);
+    assert_eq!((it.check(&[], &[2, 3]), it.metric()), (None, 1));
+}
+
+#[test]
+fn a_named_host_that_leaves_ends_the_difference() {
+    for (members, named) in [(3, &[3][..]), (2, &[1, 2])] {
+        let mut it = Fixture::new(members);
+        it.check(named, &[]);
+        it.status.members.pop();
+        assert_eq!((it.wait(), it.metric()), (None, 0));
+    }
+}
+
+#[test]
+fn a_lasting_difference_warns_every_ten_minutes_and_of_each_further_host() {
+    let mut it = Fixture::new(5);
+    assert_eq!((0..121).filter_map(|_| it.check(&[5], &[])).count(), 3);
+    assert_eq!(it.check(&[4, 5], &[3]), Some(vec![4, 5]));
+}
+
+#[test]
+fn a_group_that_is_opened_again_during_its_check_gets_a_new_one() {
+    let mut it = Fixture::new(3);
+    it.wait();
+    it.schedule.on_opened(1, None, it.now);
+    assert_eq!((it.end(&[3], &[]), it.wait()), (None, Some(0)));
+}
+
+#[test]
+fn a_wish_counts_only_without_the_option() {
+    for (option, wish, pause) in [
+        (None, None, None),
+        (None, Some(false), None),
+        (None, Some(true), Some(60)),
+        (Some(INTERVAL), Some(false), Some(10)),
+        (Some(Duration::MAX), Some(true), None),
+    ] {
+        let mut it = Fixture { schedule: Schedule::new(option), ..Fixture::new(3) };
+        it.schedule.on_opened(1, wish.map(|wish| Arc::new(wish.into())), it.now);
+        assert_eq!(it.wait(), pause.and(Some(0)), "{option:?} {wish:?}");
+        it.end(&[], &[3]);
+        assert_eq!(it.wait(), pause, "{option:?} {wish:?}");
+    }
+}
+
+#[test]
+fn a_group_that_withdraws_its_wish_is_checked_until_its_members_are_equal() {
+    let wish = Arc::new(AtomicBool::new(true));
+    let mut it = Fixture { schedule: Schedule::new(None), ..Fixture::new(3) };
+    it.schedule.on_opened(1, Some(Arc::clone(&wish)), it.now);
+    it.check(&[3], &[]);
+    wish.store(false, Ordering::Relaxed);
+    it.check(&[], &[2]);
+    assert_eq!((it.wait(), it.metric()), (None, 0));
+}
