@@ -2,23 +2,24 @@
 
 from __future__ import annotations
 
-import hashlib
 import logging
 import shutil
 import sqlite3
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
+from functools import partial
 from os import PathLike
 from pathlib import Path
 from typing import Any, BinaryIO, Self
 
 from ._errors import Rejected, UsageError
+from ._host.digest import encoded
 from ._host.native import At, _is_in_callback
-from ._host.sqlite import files, migrations
+from ._host.sqlite import digests, files, migrations
 from ._host.sqlite.connection import GuardedConnection
 from ._host.sqlite.errors import rejection_reason
 from ._host.sqlite.importing import steps
-from ._host.state_machine import StateMachine
+from ._host.state_machine import StateMachine, overrides
 
 __all__ = ["Database", "import_file"]
 
@@ -54,6 +55,7 @@ class Database(StateMachine):
         files.create(self._raftcore_path)
         _check_is_ours(self._raftcore_path)
         self._raftcore_db = GuardedConnection(self._raftcore_path)
+        self._raftcore_reader_check = digests.ReaderCheck()
         self._raftcore_version = 0
         self._raftcore_is_hosted = False
 
@@ -142,21 +144,21 @@ class Database(StateMachine):
 
     def state_digest(self) -> dict[str, str]:
         """Return a hash of the schema, and one of each table's rows."""
-        schema = "SELECT type, name, sql FROM sqlite_master ORDER BY type, name"
-        queries = {"sqlite_master": schema}
-        # A virtual table has no root page. It keeps its rows in ordinary tables.
-        tables = "SELECT name FROM sqlite_master WHERE type = 'table' AND rootpage > 0"
-        names = {name.decode() for (name,) in self._raftcore_db._query(tables)}
-        for table in names - {"raft_mark"}:
-            queries[table] = 'SELECT * FROM "{}" NOT INDEXED'.format(table.replace('"', '""'))
-        digests: dict[str, str] = {}
-        for name, query in sorted(queries.items()):
-            digest = hashlib.sha256()
-            with self._raftcore_db._rows(query) as rows:
-                for row in rows:
-                    digest.update(repr(row).encode())
-            digests[name] = digest.hexdigest()[:32]
-        return digests
+        return digests.of(self._raftcore_db)
+
+    def _raftcore_freeze_digest(self) -> Iterator[bytes] | None:
+        """Return the steps in which another thread computes the digest, or None if only
+        `state_digest` can. `persist` has just committed."""
+        if not self._raftcore_can_freeze_digest():
+            return None
+        steps = digests.freeze(self._raftcore_db, partial(encoded, codec=self._raftcore_codec))
+        next(steps)
+        return steps
+
+    def _raftcore_can_freeze_digest(self) -> bool:
+        if any(overrides(self, name, Database) for name in ("state_digest", "persist")):
+            return False
+        return self._raftcore_reader_check.passes(self._raftcore_db)
 
     def _raftcore_apply(self, command: Any, at: At) -> Any:
         with self._raftcore_db._change(at):

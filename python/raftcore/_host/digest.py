@@ -35,15 +35,20 @@ def digest_of(machine: StateMachine) -> bytes | None:
         if type(machine).save_to is not StateMachine.save_to:
             return None
         value = saved_state(machine)
+    return encoded(value, machine._raftcore_codec)
+
+
+def encoded(value: object, codec: Codec | None) -> bytes:
+    """Return the bytes that the host hashes for the result of `state_digest` or `save`."""
     if type(value) is bytes:
         # Other values are converted below to a text format that only this Python package produces.
         # Bytes skip that conversion, so a member written in another language can return the same
         # digest.
         return value
     try:
-        text = _Tree(machine._raftcore_codec).text(value)
+        text = _Tree(codec).text(value)
     except _Cycle:
-        text = _Graph(machine._raftcore_codec).whole(value)
+        text = _Graph(codec).whole(value)
     return text.encode()
 
 

@@ -170,8 +170,8 @@ class StateMachine:
         return None
 
 
-def overrides(machine: StateMachine, name: str) -> bool:
-    return getattr(type(machine), name) is not getattr(StateMachine, name) or name in vars(machine)
+def overrides(machine: StateMachine, name: str, base: type = StateMachine) -> bool:
+    return getattr(type(machine), name) is not getattr(base, name) or name in vars(machine)
 
 
 def supported_version(machine: StateMachine) -> int:

@@ -382,6 +382,19 @@ impl StateMachine for Machine {
         })
     }
 
+    fn freeze_digest(&self) -> Option<Frozen> {
+        if !self.is_sqlite {
+            return None;
+        }
+        // After an exception, the host calls `state_digest`, which reports a lasting cause.
+        let steps = call_back(|py| {
+            let steps = self.object.call_method0(py, "_raftcore_freeze_digest").ok()?;
+            (!steps.is_none(py)).then(|| ForkSafe::new(steps))
+        });
+        let (steps, group) = (steps.ok()??, self.group);
+        Some(Box::new(move |out| call_back(move |py| write_steps(steps.bind(py), out, group))?))
+    }
+
     fn set_format_version(&mut self, version: u32) {
         self.shared.set_format_version(version);
     }
@@ -403,6 +416,21 @@ fn write_from(
             written.map(drop).map_err(|error| io::Error::other(report(py, group, &error)))
         })
     })
+}
+
+/// Writes the `bytes` that an iterator yields, until the host abandons the digest.
+fn write_steps(
+    steps: &Bound<'_, PyAny>,
+    out: &mut dyn Write,
+    group: Option<u64>,
+) -> io::Result<()> {
+    let failed = |error: PyErr| io::Error::other(report(steps.py(), group, &error));
+    for step in steps.try_iter().map_err(failed)? {
+        out.flush()?;
+        let bytes = step.and_then(|step| Ok(step.cast_into::<PyBytes>()?)).map_err(failed)?;
+        out.write_all(bytes.as_bytes())?;
+    }
+    Ok(())
 }
 
 /// Calls a function of `raftcore/_host/state_machine.py`.

@@ -10,6 +10,7 @@ use raftcore_log::{GroupStorage, SnapshotReader, SnapshotWriter};
 
 use super::failure::{Failure, guarded};
 use super::ids::{ConnectionId, GroupId};
+use super::machine::digest::{self, Digested, Order};
 use super::machine::{Machine, Method, Output, Save, Saved, Task, Versions};
 use super::sync_job::SyncJob;
 use crate::types::state_machine::Frozen;
@@ -38,6 +39,12 @@ pub(super) enum Work {
     /// Writes a snapshot from a point-in-time copy of the state, while commands are still applied.
     SaveCopy {
         save: Box<Save>,
+        copy: Frozen,
+    },
+    /// Computes a digest from a point-in-time copy of the state, while commands are still applied.
+    DigestCopy {
+        group: GroupId,
+        order: Order,
         copy: Frozen,
     },
     /// Drops a state machine. Its destructor is application code and may block. Jobs run outside
@@ -83,6 +90,10 @@ pub(super) enum Finished {
         group: GroupId,
         saved: Saved,
     },
+    CopyDigested {
+        group: GroupId,
+        digest: Box<Digested>,
+    },
     Dropped {
         group: GroupId,
     },
@@ -123,7 +134,14 @@ impl Job {
     /// for it.
     #[must_use]
     pub const fn is_for_state_machine(&self) -> bool {
-        matches!(self.0, Work::Call { .. } | Work::SaveCopy { .. } | Work::Drop { .. })
+        matches!(
+            self.0,
+            Work::Call { .. } | Work::SaveCopy { .. } | Work::DigestCopy { .. } | Work::Drop { .. }
+        )
+    }
+
+    pub(crate) const fn is_digest_of_copy(&self) -> bool {
+        matches!(self.0, Work::DigestCopy { .. })
     }
 
     /// The id of the group that waits for the job, or zero if none does.
@@ -135,6 +153,7 @@ impl Job {
     pub(crate) const fn method(&self) -> Option<Method> {
         match &self.0 {
             Work::Call { task, .. } => Some(task.method()),
+            Work::DigestCopy { .. } => Some(Method::StateDigest),
             Work::Drop { .. } => Some(Method::Destructor),
             _ => None,
         }
@@ -159,6 +178,9 @@ impl Job {
             }
             Work::SaveCopy { save, copy } => {
                 Finished::CopySaved { group: GroupId(save.storage.id()), saved: save.write(copy) }
+            }
+            Work::DigestCopy { group, order, copy } => {
+                Finished::CopyDigested { group, digest: digest::of(&order, copy) }
             }
             Work::Drop { group, machine } => {
                 // Ignore a panic in the destructor: the panic hook reports it.
@@ -207,6 +229,7 @@ impl Work {
     pub(super) fn group(&self) -> Option<GroupId> {
         match self {
             Self::Call { group, .. }
+            | Self::DigestCopy { group, .. }
             | Self::Drop { group, .. }
             | Self::CheckChunk { group, .. } => Some(*group),
             Self::SaveCopy { save, .. } => Some(GroupId(save.storage.id())),
@@ -240,6 +263,7 @@ impl std::fmt::Debug for Work {
         f.write_str(match self {
             Self::Call { task, .. } => task.method().name(),
             Self::SaveCopy { .. } => "SaveCopy",
+            Self::DigestCopy { .. } => "DigestCopy",
             Self::Drop { .. } => "Drop",
             Self::Fetch { .. } => "Fetch",
             Self::ReadChunk { .. } => "ReadChunk",

@@ -126,6 +126,10 @@ impl StateMachine for Confined<Box<dyn StateMachine>> {
         self.get().state_digest()
     }
 
+    fn freeze_digest(&self) -> Option<Frozen> {
+        self.get().freeze_digest()
+    }
+
     fn set_format_version(&mut self, version: u32) {
         self.get_mut().set_format_version(version);
     }

@@ -149,7 +149,7 @@ impl State {
     /// allowed.
     const fn may_lend_to(&self, lane: Lane) -> bool {
         match lane.purpose {
-            Purpose::Machine | Purpose::Snapshot => self.busy < MAX_MACHINES,
+            Purpose::Machine | Purpose::Snapshot | Purpose::Digest => self.busy < MAX_MACHINES,
             Purpose::Callback => self.busy + 1 < MAX_THREADS,
             Purpose::Wake => true,
         }
@@ -306,7 +306,8 @@ impl Pool {
             }
             let Some(task) = lane.tasks.pop_front() else {
                 lane.is_scheduled = false;
-                if lane.quick_tasks_needed == 0 || id.purpose == Purpose::Snapshot {
+                let is_for_copy = matches!(id.purpose, Purpose::Snapshot | Purpose::Digest);
+                if lane.quick_tasks_needed == 0 || is_for_copy {
                     state.lanes.remove(&id);
                 }
                 break;
@@ -401,8 +402,8 @@ fn report(lane: Lane, method: Option<Method>, verb: &str, time: Duration, link: 
     let waiting = match lane.purpose {
         Purpose::Machine => "commands and reads",
         Purpose::Callback | Purpose::Wake => "later callbacks",
-        // Do not warn about a slow snapshot task, because it does not delay commands or reads.
-        Purpose::Snapshot => return,
+        // Do not warn about slow work on a copy, because it does not delay commands or reads.
+        Purpose::Snapshot | Purpose::Digest => return,
     };
     let what = describe(method);
     let seconds = time.as_secs_f64();

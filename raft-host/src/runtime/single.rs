@@ -70,7 +70,7 @@ impl Single {
         let belongs = match task.lane.purpose {
             Purpose::Machine => true,
             Purpose::Callback => *takes_callbacks,
-            Purpose::Snapshot | Purpose::Wake => false,
+            Purpose::Snapshot | Purpose::Digest | Purpose::Wake => false,
         };
         let Some(queue) = queue.upgrade().filter(|_| belongs) else { return Some(task) };
         // Sending cannot fail, because the receiving thread runs until the last reference to this

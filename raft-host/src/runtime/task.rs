@@ -24,6 +24,8 @@ pub(super) enum Purpose {
     Machine,
     /// Writes a snapshot from a point-in-time copy of the state.
     Snapshot,
+    /// Computes a digest from such a copy. It can take long, so snapshots do not wait behind it.
+    Digest,
     Callback,
     /// The task completes a [`Pending`](crate::Pending). Such tasks have their own queue, so that
     /// they do not wait behind the application's callbacks.
@@ -32,7 +34,7 @@ pub(super) enum Purpose {
 
 impl Lane {
     pub(super) const fn is_for_machine(self) -> bool {
-        matches!(self.purpose, Purpose::Machine | Purpose::Snapshot)
+        matches!(self.purpose, Purpose::Machine | Purpose::Snapshot | Purpose::Digest)
     }
 }
 
@@ -61,7 +63,11 @@ fn lane_of(reply: &Reply) -> Lane {
 
 impl From<Job> for Task {
     fn from(job: Job) -> Self {
-        let purpose = if job.method().is_some() { Purpose::Machine } else { Purpose::Snapshot };
+        let purpose = match job.method() {
+            _ if job.is_digest_of_copy() => Purpose::Digest,
+            Some(_) => Purpose::Machine,
+            None => Purpose::Snapshot,
+        };
         Self { lane: Lane { group: job.group(), purpose }, work: Work::Job(Box::new(job)) }
     }
 }

@@ -154,6 +154,14 @@ pub trait StateMachine: Send {
         Ok(None)
     }
 
+    /// For language bindings: returns a point-in-time copy that writes what `state_digest` would
+    /// return now. Another thread runs it, while commands are applied. The copy should call `flush`
+    /// often, which fails once the digest is not needed any more.
+    #[doc(hidden)]
+    fn freeze_digest(&self) -> Option<Frozen> {
+        None
+    }
+
     /// For language bindings: the host calls this to tell the state machine the group's active data
     /// format version. Assume version 1 until the first call. Every member can decode data in the
     /// active version. So after this call, `save`, `freeze` and command results may use that

@@ -17,8 +17,8 @@ pub(crate) struct Report {
     pub(crate) nonce: u64,
     /// The newest version that the member's state machine supports.
     pub(crate) machine_version: u32,
-    /// The member's applied index, or that index minus one while the member is still computing the
-    /// requested state digest. The lower value makes the `verify` call keep waiting for the digest.
+    /// The member's applied index. While the requested state digest is pending, it is the index
+    /// before that digest's entry, which makes the `verify` call keep waiting.
     pub(crate) applied: u64,
     pub(crate) is_stopped: bool,
     /// The digest of the member's state. `None` unless the member has computed a digest for the

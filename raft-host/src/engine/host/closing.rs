@@ -54,7 +54,7 @@ impl Engine {
             let deadline = closing.deadline.max(now + PERSIST_GRACE);
             for id in &awaited {
                 self.with_running(*id, |group, context| {
-                    group.request_persist();
+                    group.request_last_persist();
                     group.use_machine(context)
                 });
             }

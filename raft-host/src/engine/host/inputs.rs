@@ -300,6 +300,12 @@ impl Engine {
                 self.with_running(group, |group, context| group.on_saved(saved, context));
                 self.context.disk.discard_snapshot(group, written);
             }
+            Finished::CopyDigested { group, digest } => {
+                self.with_running(group, |group, context| {
+                    group.on_digested(&digest, context);
+                    Ok(())
+                });
+            }
             Finished::Dropped { group } => {
                 self.groups.touch(group);
             }

@@ -1,34 +1,71 @@
 //! The digest of a state machine's state: the first 128 bits of a SHA-256 hash.
 
 use std::io::{self, Write};
+use std::sync::Weak;
 
 use rustls::crypto::hash::Context;
 use rustls::crypto::ring::cipher_suite::TLS13_AES_128_GCM_SHA256;
 
+use crate::engine::failure::{Failure, guarded};
 use crate::types::codec::Take;
 use crate::types::state_machine::StateMachine;
 
-struct Hasher(Box<dyn Context>);
+/// Tells a job which digest it computes, and whether that is still wanted.
+pub(crate) struct Order {
+    pub(crate) entry: u64,
+    pub(crate) interest: Weak<()>,
+}
 
-impl Write for Hasher {
+impl Order {
+    pub(crate) fn is_abandoned(&self) -> bool {
+        self.interest.strong_count() == 0
+    }
+}
+
+/// The result of an [`Order`]. A failure does not stop the member, because the computation does not
+/// change the state.
+pub(crate) struct Digested {
+    pub(crate) entry: u64,
+    pub(crate) value: Result<u128, Failure>,
+}
+
+/// Fails once the order is abandoned, so that a close or a restore need not wait for the rest.
+struct Hasher<'a>(Box<dyn Context>, &'a Order);
+
+impl Write for Hasher<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.flush()?;
         self.0.update(bytes);
         Ok(bytes.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
+        if self.1.is_abandoned() {
+            return Err(io::Error::other("`verify` does not need this digest any more"));
+        }
         Ok(())
     }
 }
 
 /// Hashes the state machine's own digest if it has one, and otherwise the snapshot bytes that its
 /// `save` method writes.
-pub(super) fn of(machine: &dyn StateMachine) -> io::Result<u128> {
-    let suite = TLS13_AES_128_GCM_SHA256.tls13().ok_or(io::ErrorKind::Unsupported)?;
-    let mut hasher = Hasher(suite.common.hash_provider.start());
-    match machine.state_digest()? {
-        Some(digest) => hasher.write_all(&digest)?,
-        None => machine.save(&mut hasher)?,
-    }
-    Ok(Take(hasher.0.finish().as_ref()).u128().unwrap_or_default())
+pub(super) fn of_machine(order: &Order, machine: &dyn StateMachine) -> Box<Digested> {
+    of(order, |out| match machine.state_digest()? {
+        Some(digest) => out.write_all(&digest),
+        None => machine.save(out),
+    })
+}
+
+/// Hashes the bytes that `write` writes.
+pub(crate) fn of(
+    order: &Order,
+    write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+) -> Box<Digested> {
+    let hash = || -> io::Result<u128> {
+        let suite = TLS13_AES_128_GCM_SHA256.tls13().ok_or(io::ErrorKind::Unsupported)?;
+        let mut hasher = Hasher(suite.common.hash_provider.start(), order);
+        write(&mut hasher)?;
+        Ok(Take(hasher.0.finish().as_ref()).u128().unwrap_or_default())
+    };
+    Box::new(Digested { entry: order.entry, value: guarded(hash).and_then(|made| Ok(made?)) })
 }

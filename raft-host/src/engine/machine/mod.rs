@@ -3,7 +3,7 @@
 //! machine, and only one of the state machine's methods runs at a time.
 
 pub(crate) mod apply;
-mod digest;
+pub(crate) mod digest;
 pub(crate) mod notes;
 mod program;
 pub(crate) mod read;
@@ -18,6 +18,7 @@ use super::failure::{Failure, guarded};
 use super::formats::Version;
 use crate::types::state_machine::{Frozen, RAN_DEFAULT, StateMachine};
 use apply::Application;
+use digest::{Digested, Order};
 use program::Program;
 use read::ReadBatch;
 
@@ -68,6 +69,7 @@ pub(crate) enum Task {
     /// `save`. That method may need the open transaction to be committed, and `persist` commits it.
     Digest {
         mark: Vec<u8>,
+        order: Order,
     },
     Restore {
         reader: Box<SnapshotReader>,
@@ -93,11 +95,15 @@ pub(crate) enum Output {
         copy: Option<Frozen>,
     },
     Saved(Saved),
-    /// The result of computing a digest of the state. A failure to compute it does not stop the
-    /// member, because the computation does not change the state.
     Digested {
         is_durable: bool,
-        digest: Box<Result<u128, Failure>>,
+        digest: Box<Digested>,
+    },
+    /// The state was persisted, and another job must compute the digest from `copy`.
+    FrozenForDigest {
+        is_durable: bool,
+        order: Order,
+        copy: Frozen,
     },
     Restored,
 }
@@ -269,10 +275,13 @@ impl Machine {
                     Output::Persisted { is_durable }
                 });
             }
-            Task::Digest { mark } => {
+            Task::Digest { mark, order } => {
                 let is_durable = self.persist(&mark)?;
-                let digest = guarded(|| digest::of(&**self.program)).and_then(|made| Ok(made?));
-                return Ok(Output::Digested { is_durable, digest: Box::new(digest) });
+                if let Some(copy) = self.program.frozen_digest() {
+                    return Ok(Output::FrozenForDigest { is_durable, order, copy });
+                }
+                let digest = digest::of_machine(&order, &**self.program);
+                return Ok(Output::Digested { is_durable, digest });
             }
             Task::Save(save) => return Ok(Output::Saved(save.write(|out| self.program.save(out)))),
         };

@@ -36,8 +36,16 @@ impl Program {
     }
 
     pub(super) fn frozen_copy(&self) -> Option<Frozen> {
-        let copy = FrozenCopy { write: self.freeze()?, _keeper: Arc::clone(&self.keeper) };
-        Some(Box::new(move |out| copy.write(out)))
+        self.freeze().map(|write| self.kept_alive_by(write))
+    }
+
+    pub(super) fn frozen_digest(&self) -> Option<Frozen> {
+        self.freeze_digest().map(|write| self.kept_alive_by(write))
+    }
+
+    fn kept_alive_by(&self, write: Frozen) -> Frozen {
+        let copy = FrozenCopy { write, _keeper: Arc::clone(&self.keeper) };
+        Box::new(move |out| copy.write(out))
     }
 }
 

@@ -164,7 +164,7 @@ impl Inquiry {
             // that produced no digest, because the entry was lost or this member restored a
             // snapshot instead of applying it.
             let is_under_way =
-                facts.has_proposed_verify || facts.digests.wanted.contains(&self.nonce);
+                facts.has_proposed_verify || facts.digests.pending_entry(self.nonce).is_some();
             if !is_under_way && !self.is_late(context) {
                 return Next::ProposeVerify;
             }

@@ -70,10 +70,12 @@ impl Running {
             }
         }
         self.to_apply.splice(..0, unfinished);
-        self.digests.wanted = to_digest;
         self.drop_lost_skips(context)?;
         let applied = self.applied_index().0;
         let commands = self.applied.state.commands;
+        if !to_digest.is_empty() {
+            self.digests.request(to_digest, applied, commands);
+        }
         if self.applied.state.machine_version != version {
             context.publish(self.status(context));
         }

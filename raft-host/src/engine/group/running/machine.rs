@@ -101,8 +101,8 @@ impl Running {
         if self.work.is_halted {
             return None;
         }
-        if !self.digests.wanted.is_empty() {
-            return Some(Task::Digest { mark: self.mark(context) });
+        if let Some(order) = self.digests.start() {
+            return Some(Task::Digest { mark: self.mark(context), order });
         }
         if self.begin_save(context) {
             return Some(Task::Persist { mark: self.mark(context), freezes: true });
@@ -176,7 +176,11 @@ impl Running {
             }
             Output::Digested { is_durable, digest } => {
                 self.on_persisted(is_durable)?;
-                self.on_digested(*digest, context);
+                self.on_digested(&digest, context);
+            }
+            Output::FrozenForDigest { is_durable, order, copy } => {
+                self.on_persisted(is_durable)?;
+                context.out.run(Work::DigestCopy { group: self.tag.group, order, copy });
             }
             Output::Saved(saved) => self.on_saved(saved, context)?,
             Output::Restored => {
@@ -206,6 +210,12 @@ impl Running {
         self.work.persist_at = Some(Duration::ZERO);
     }
 
+    /// As `request_persist`, before a close, which must not wait for a digest.
+    pub(crate) fn request_last_persist(&mut self) {
+        self.digests.abandon();
+        self.request_persist();
+    }
+
     pub(crate) fn has_persisted(&self) -> bool {
         self.work.persist_at != Some(Duration::ZERO)
     }
@@ -218,7 +228,7 @@ impl Running {
     /// done.
     pub(crate) fn halt(&mut self) -> bool {
         if !std::mem::replace(&mut self.work.is_halted, true) {
-            self.request_persist();
+            self.request_last_persist();
         }
         self.has_persisted()
     }

@@ -10,11 +10,12 @@ use crate::engine::formats::Version;
 use crate::engine::formats::command::Kind;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::formats::repairs::{Failed, Repairs};
-use crate::engine::formats::report::{Digest, History, Report};
+use crate::engine::formats::report::{History, Report};
 use crate::engine::group::skipping;
 use crate::engine::group::stopped::Stopped;
 use crate::engine::ids::{Endpoint, MemberId, Route};
 use crate::engine::machine::apply::Application;
+use crate::engine::machine::digest::Digested;
 use crate::engine::rules::inquiries::Facts;
 use crate::engine::rules::skips::{Agreement, Skips};
 
@@ -41,7 +42,8 @@ impl Running {
     }
 
     pub(crate) fn report(&self, nonce: u64, machine_version: u32) -> Report {
-        let applied = self.applied_index().0 - u64::from(self.digests.wanted.contains(&nonce));
+        let pending = self.digests.pending_entry(nonce);
+        let applied = pending.map_or(self.applied_index().0, |entry| entry - 1);
         let digest = self.digests.get(nonce);
         Report {
             nonce,
@@ -54,16 +56,13 @@ impl Running {
     }
 
     /// Stores the state digest that a job has computed, for the `verify` calls that requested it.
-    pub(super) fn on_digested(&mut self, made: Result<u128, Failure>, context: &mut Context) {
-        let warn = |failure: &Failure| {
+    pub(crate) fn on_digested(&mut self, made: &Digested, context: &mut Context) {
+        if !self.digests.on_made(made.entry, made.value.as_ref().ok().copied()) {
+            return;
+        }
+        if let Err(failure) = &made.value {
             self.warn(context, format!("the digest of the state could not be computed: {failure}"));
-        };
-        let entry = self.applied_index().0;
-        self.digests.on_made(Digest {
-            entry,
-            commands: self.applied.state.commands,
-            value: made.inspect_err(warn).ok(),
-        });
+        }
         // Verify the stored snapshot too, because a restart would load the state from it.
         self.check_snapshot(context);
     }

@@ -84,7 +84,7 @@ impl Running {
             opened => opened?,
         };
         self.replication.has_new_snapshot = false;
-        self.digests.wanted.clear();
+        self.digests.abandon();
         self.calls.proposals.on_snapshot(snapshot.term().0, &mut context.out);
         let what = format!("received, {} bytes", SnapshotReader::bytes(&reader));
         self.restore(&snapshot, Ok(reader), context)?;
