@@ -23,6 +23,8 @@ from ._host.state_machine import StateMachine, overrides
 
 __all__ = ["Database", "import_file"]
 
+# A larger file is verified only with the option `verify_interval`, because of the CPU time.
+_MAX_VERIFIED_BYTES = 32 << 20
 _MISSING = ("no such table", "no such column", "table ")
 
 
@@ -159,6 +161,12 @@ class Database(StateMachine):
         if any(overrides(self, name, Database) for name in ("state_digest", "persist")):
             return False
         return self._raftcore_reader_check.passes(self._raftcore_db)
+
+    def _raftcore_verifies_by_default(self) -> bool:
+        """Whether checks would delay no command, and be cheap. The transaction has just begun."""
+        size = "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size"
+        is_small: bool = self._raftcore_db._query(size)[0][0] < _MAX_VERIFIED_BYTES
+        return is_small and self._raftcore_can_freeze_digest()
 
     def _raftcore_apply(self, command: Any, at: At) -> Any:
         with self._raftcore_db._change(at):

@@ -3,7 +3,7 @@
 //! The GIL is taken once for each batch of committed commands.
 
 use std::io::{self, Read, Write};
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -63,6 +63,8 @@ pub(super) struct Machine {
     is_busy: bool,
     has_timers: bool,
     is_sqlite: bool,
+    /// For an SQLite database: whether it asks for checks on a host without `verify_interval`.
+    pub(super) verifies_by_default: Option<Arc<AtomicBool>>,
     /// The indexes of the commands in the next batch after which `next_deadline` runs, in order.
     proposal_ends: Vec<u64>,
     /// The latest state machine version that the application supports. The field `version` holds
@@ -102,6 +104,7 @@ impl Machine {
             is_busy: false,
             has_timers,
             is_sqlite,
+            verifies_by_default: is_sqlite.then(Arc::default),
             proposal_ends: Vec::new(),
             supported,
             version: 1,
@@ -123,6 +126,16 @@ impl Machine {
         })?;
         // A deadline that overflows `Duration` counts as no deadline.
         Ok(seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds.max(0.0)).ok()))
+    }
+
+    /// Updates `verifies_by_default`, after a commit. An exception leaves it as it is, because the
+    /// checks must not stop a member.
+    fn ask_verification(&self, py: Python<'_>) {
+        let Some(wish) = &self.verifies_by_default else { return };
+        let answer = self.object.call_method0(py, "_raftcore_verifies_by_default");
+        if let Ok(answer) = answer.and_then(|answer| answer.is_truthy(py)) {
+            wish.store(answer, Ordering::Relaxed);
+        }
     }
 
     /// Logs an exception, stores it as the reason why the group stopped, and returns its message.
@@ -337,7 +350,11 @@ impl StateMachine for Machine {
     }
 
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
-        self.call(|py, object| object.call_method1("persist", (PyBytes::new(py, mark),))?.extract())
+        self.call(|py, object| {
+            let is_durable = object.call_method1("persist", (PyBytes::new(py, mark),))?;
+            self.ask_verification(py);
+            is_durable.extract()
+        })
     }
 
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
@@ -346,7 +363,9 @@ impl StateMachine for Machine {
         // `next_deadline` returns.
         self.shared.is_used.store(true, Ordering::Release);
         let (mark, deadline) = self.call(|py, object| {
-            Ok((object.call_method0("persisted")?.extract()?, self.ask_deadline(py)?))
+            let mark = object.call_method0("persisted")?.extract()?;
+            self.ask_verification(py);
+            Ok((mark, self.ask_deadline(py)?))
         })?;
         self.deadline = deadline;
         Ok(mark)
@@ -360,6 +379,7 @@ impl StateMachine for Machine {
         self.version = version;
         self.deadline = self.call(|py, object| {
             object.call_method1("_raftcore_on_version", (version,))?;
+            self.ask_verification(py);
             self.ask_deadline(py)
         })?;
         Ok(())

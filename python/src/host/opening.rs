@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
-use raftcore_host::{Callback, Error, ErrorKind, Host, NewGroup};
+use raftcore_host::{Callback, Error, ErrorKind, Host, NewGroup, binding};
 
 use super::calls::Caller;
 use super::group::Group;
@@ -50,7 +50,11 @@ impl _Opening {
             let mut machine = Box::new(Machine::new(machine, Arc::clone(shared))?);
             machine.group = Some(id);
             machine.turn = Arc::clone(turn);
-            let group = NewGroup::new(id, machine);
+            let wish = machine.verifies_by_default.clone();
+            let mut group = NewGroup::new(id, machine);
+            if let Some(wish) = wish {
+                binding::verify_by_default(&mut group, wish);
+            }
             groups.push(match members {
                 Some(members) => group.with_members(options::members(members)?),
                 None => group,
