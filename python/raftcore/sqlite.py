@@ -15,7 +15,7 @@ from typing import Any, BinaryIO, Self
 from ._errors import Rejected, UsageError
 from ._host.digest import encoded
 from ._host.native import At, _is_in_callback
-from ._host.sqlite import digests, files, migrations
+from ._host.sqlite import bad_values, digests, files, migrations
 from ._host.sqlite.connection import GuardedConnection
 from ._host.sqlite.errors import rejection_reason
 from ._host.sqlite.importing import steps
@@ -58,6 +58,7 @@ class Database(StateMachine):
         _check_is_ours(self._raftcore_path)
         self._raftcore_db = GuardedConnection(self._raftcore_path)
         self._raftcore_reader_check = digests.ReaderCheck()
+        self._raftcore_warnings = bad_values.BindingWarnings()
         self._raftcore_version = 0
         self._raftcore_is_hosted = False
 
@@ -172,11 +173,14 @@ class Database(StateMachine):
         with self._raftcore_db._change(at):
             try:
                 return self.apply(command, at)
-            except Rejected:
+            except Rejected as rejection:
+                bad_values.request_persist(rejection, rejection.__context__)
                 raise
             except Exception as error:
                 if (reason := rejection_reason(error)) is not None:
-                    raise Rejected(reason) from error
+                    self._raftcore_warnings.note(error)
+                    bad_values.request_persist(rejection := Rejected(reason), error)
+                    raise rejection from error
                 if self.version_in_force < len(self.migrations) and str(error).startswith(_MISSING):
                     hint = (
                         f"until `upgrade`, only {self.version_in_force} of the migrations have run"

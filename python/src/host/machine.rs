@@ -2,6 +2,7 @@
 //!
 //! The GIL is taken once for each batch of committed commands.
 
+use std::cell::Cell;
 use std::io::{self, Read, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -65,6 +66,8 @@ pub(super) struct Machine {
     is_sqlite: bool,
     /// For an SQLite database: whether it asks for checks on a host without `verify_interval`.
     pub(super) verifies_by_default: Option<Arc<AtomicBool>>,
+    /// Whether an SQLite database has rejected a command, and should persist because of that.
+    requests_persist: Cell<bool>,
     /// The indexes of the commands in the next batch after which `next_deadline` runs, in order.
     proposal_ends: Vec<u64>,
     /// The latest state machine version that the application supports. The field `version` holds
@@ -105,6 +108,7 @@ impl Machine {
             has_timers,
             is_sqlite,
             verifies_by_default: is_sqlite.then(Arc::default),
+            requests_persist: Cell::new(false),
             proposal_ends: Vec::new(),
             supported,
             version: 1,
@@ -166,6 +170,10 @@ impl Machine {
             Err(error) => error,
         };
         if is_a(py, &error, "Rejected") {
+            if self.is_sqlite && error.value(py).hasattr("_raftcore_needs_persist").unwrap_or(false)
+            {
+                self.requests_persist.set(true);
+            }
             let reason = error.value(py).getattr("reason");
             let reason = reason.map(|reason| values.encode_rejection(&reason));
             return Err(ApplyError::Rejected(reason.unwrap_or_default()));
@@ -303,6 +311,10 @@ impl StateMachine for Machine {
         if self.has_timers && !self.is_sqlite {
             self.proposal_ends.push(index);
         }
+    }
+
+    fn take_persist_request(&mut self) -> bool {
+        self.requests_persist.take()
     }
 
     fn may_prune_timers(&self) -> bool {

@@ -138,6 +138,10 @@ impl StateMachine for Confined<Box<dyn StateMachine>> {
         self.get_mut().note_end_of_proposal(index);
     }
 
+    fn take_persist_request(&mut self) -> bool {
+        self.get_mut().take_persist_request()
+    }
+
     fn may_prune_timers(&self) -> bool {
         self.get().may_prune_timers()
     }

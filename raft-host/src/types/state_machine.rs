@@ -178,6 +178,13 @@ pub trait StateMachine: Send {
         let _ = index;
     }
 
+    /// For language bindings: whether a replay might judge a command differently that was applied
+    /// since the last call. The host then calls `persist` at once, but at most once a second.
+    #[doc(hidden)]
+    fn take_persist_request(&mut self) -> bool {
+        false
+    }
+
     /// For language bindings: whether the test kit lets `next_deadline` change the state.
     #[doc(hidden)]
     fn may_prune_timers(&self) -> bool {

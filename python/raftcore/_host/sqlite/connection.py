@@ -80,13 +80,13 @@ class GuardedConnection(CursorOwner):
     def _on_statement(self) -> None:
         self._refusal = self._functions.failure = None
 
-    def _on_error(self, error: BaseException, *, is_prepared: bool) -> None:
+    def _on_error(self, error: BaseException, statement: str | None, *, is_prepared: bool) -> None:
         # A virtual table runs statements of its own, and may hide why they have failed.
         is_program = self._refusal or (self._functions.failure or "").startswith(FAILED)
         self._note(error)
         self._explain(error)
         if is_prepared and not is_program:
-            errors.tag_if_bad_value(error)
+            errors.tag_if_bad_value(error, statement)
 
     def _note(self, error: BaseException) -> None:
         if self._functions.position is None or not errors.is_fault_of_machine(error):

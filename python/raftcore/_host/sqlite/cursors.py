@@ -59,16 +59,16 @@ class GuardedCursor(sqlite3.Cursor):
                 self._raftcore_on_fetch_error(error)
                 raise
 
-    def _raftcore_start(self, method: Callable[..., object], *arguments: object) -> Self:
+    def _raftcore_start(self, method: Callable[..., object], sql: str, *arguments: object) -> Self:
         db = self.connection
         db._on_statement()
         self._raftcore_is_ended = False
         with db._lock:
             count = db._prepared_count
             try:
-                method(*arguments)
+                method(sql, *arguments)
             except _ERRORS as error:
-                db._on_error(error, is_prepared=db._prepared_count > count)
+                db._on_error(error, sql, is_prepared=db._prepared_count > count)
                 raise
         if super().description:
             db._cursors.add(self)
@@ -86,7 +86,7 @@ class GuardedCursor(sqlite3.Cursor):
 
     def _raftcore_on_fetch_error(self, error: BaseException) -> None:
         is_closed = isinstance(error, sqlite3.ProgrammingError)
-        self.connection._on_error(error, is_prepared=not is_closed)
+        self.connection._on_error(error, None, is_prepared=not is_closed)
 
     def _raftcore_end(self) -> None:
         """End the statement. Unlike after `close`, the application can execute another one."""
@@ -147,8 +147,9 @@ class CursorOwner(sqlite3.Connection):
     def _on_statement(self) -> None:
         """Called before a cursor executes a statement."""
 
-    def _on_error(self, error: BaseException, *, is_prepared: bool) -> None:
-        """Called with a cursor's error, before the application can hide it."""
+    def _on_error(self, error: BaseException, statement: str | None, *, is_prepared: bool) -> None:
+        """Called with a cursor's error, before the application can hide it. `statement` is None
+        for an error in fetching rows."""
 
 
 def _guarded(factory: Callable[..., sqlite3.Cursor]) -> Callable[..., sqlite3.Cursor]:

@@ -52,7 +52,7 @@ def code(error: BaseException) -> int:
     return _extended_code(error) & 0xFF
 
 
-def tag_if_bad_value(error: BaseException) -> None:
+def tag_if_bad_value(error: BaseException, statement: str | None) -> None:
     """Tag the error that a cursor has just caught in binding, running or decoding a prepared
     statement, unless the program or this machine is at fault."""
     # A deeper frame belongs to the program: an adapter, a factory, or a generator of parameters.
@@ -64,7 +64,7 @@ def tag_if_bad_value(error: BaseException) -> None:
     if isinstance(error, sqlite3.ProgrammingError) and "is a named parameter" in str(error):
         return
     if code(error) in _FAILED_ON_VALUE:
-        setattr(error, _TAG, True)
+        setattr(error, _TAG, statement)
 
 
 def rejection_reason(error: Exception) -> str | None:
@@ -72,9 +72,18 @@ def rejection_reason(error: Exception) -> str | None:
     has_text = isinstance(error, sqlite3.Error | OverflowError)
     if code(error) in _BAD_VALUE or (has_text and str(error).startswith(_RELEASED_TEXTS)):
         return str(error)
-    # SQLAlchemy and peewee keep the error that they wrap in `orig`.
-    original = getattr(error, "orig", error)
+    original = unwrapped(error)
     return str(original) if hasattr(original, _TAG) else None
+
+
+def unwrapped(error: BaseException) -> BaseException:
+    """SQLAlchemy and peewee keep the error that they wrap in `orig`."""
+    return getattr(error, "orig", error)
+
+
+def statement_of(error: BaseException) -> str | None:
+    """The statement whose start has failed because of a bad value."""
+    return getattr(error, _TAG, None)
 
 
 def is_bad_statement(error: BaseException) -> bool:

@@ -48,6 +48,8 @@ pub(crate) struct Application {
     /// One result per command, up to the first failure. A membership request has an empty result.
     pub(crate) results: Vec<Answer>,
     pub(crate) has_member_requests: bool,
+    /// Whether the state machine has asked for an early `persist`.
+    pub(crate) requests_persist: bool,
     /// Set if applying stopped at an entry that requests a state digest. Holds the entry's
     /// index, and the nonces of the `verify` calls that asked for the digest.
     pub(crate) to_digest: Option<(Index, Vec<u64>)>,
@@ -73,6 +75,7 @@ impl Application {
             requests: state.requests.lend(),
             results: Vec::new(),
             has_member_requests: false,
+            requests_persist: false,
             to_digest: None,
             failure: None,
         }
@@ -119,6 +122,7 @@ impl Application {
             }
             self.failure = Some((entry, failure));
         }
+        self.requests_persist = machine.program.take_persist_request();
         self.batches = batches;
         self.notes.take().into_iter().for_each(|notes| notes.end(self.has_failed()));
     }

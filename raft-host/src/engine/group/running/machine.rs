@@ -16,6 +16,9 @@ use crate::engine::machine::apply::Application;
 use crate::engine::machine::{Machine, Output, Task, Versions};
 use crate::engine::rules::waits::Until;
 
+/// The least time between two calls of `persist` that the state machine has requested.
+const REQUESTED_PERSIST_PAUSE: Duration = Duration::from_secs(1);
+
 #[derive(Default)]
 pub(super) struct MachineWork {
     pub(super) apply_wait: ApplyWait,
@@ -24,8 +27,11 @@ pub(super) struct MachineWork {
     /// reads and batches of commands.
     has_read_last: bool,
     /// The time at which the state machine's `persist` must next be called, because of
-    /// `persist_interval` or because the group is being closed.
+    /// `persist_interval`, at its own request, or because the group is being closed.
     pub(super) persist_at: Option<Duration>,
+    /// The time of the latest `persist` that the state machine has requested. It may be in the
+    /// future.
+    requested_persist: Option<Duration>,
     /// Whether `persist` has reported that the state machine is not durable.
     is_volatile: bool,
     /// Whether the group is being closed. If so, the state machine gets one last `persist` call,
@@ -51,6 +57,16 @@ impl MachineWork {
     ) -> Result<Self, Failure> {
         let replaying = Replaying::after_start(storage, commit, context)?;
         Ok(Self { last_old: commit, replaying, ..Self::default() })
+    }
+
+    fn on_persist_request(&mut self, now: Duration) {
+        let at = match self.requested_persist {
+            Some(planned) if planned > now => planned,
+            Some(last) => now.max(last + REQUESTED_PERSIST_PAUSE),
+            None => now,
+        };
+        self.requested_persist = Some(at);
+        self.persist_at = Some(self.persist_at.map_or(at, |earlier| earlier.min(at)));
     }
 }
 
@@ -163,10 +179,14 @@ impl Running {
                 is_durable.map_or(Ok(()), |is_durable| self.on_persisted(is_durable))?;
             }
             Output::Applied(application) => {
+                let requests_persist = application.requests_persist;
                 self.on_applied(*application, context)?;
                 let interval = context.settings.options.persist_interval;
                 if let Some(interval) = interval.filter(|_| !self.work.is_volatile) {
                     self.work.persist_at.get_or_insert(context.now().saturating_add(interval));
+                }
+                if requests_persist {
+                    self.work.on_persist_request(context.now());
                 }
             }
             Output::Persisted { is_durable } => self.on_persisted(is_durable)?,
