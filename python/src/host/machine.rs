@@ -70,6 +70,8 @@ pub(super) struct Machine {
     requests_persist: Cell<bool>,
     /// The indexes of the commands in the next batch after which `next_deadline` runs, in order.
     proposal_ends: Vec<u64>,
+    /// Whether `next_deadline` must not run at the end of the next batch.
+    is_batch_split: bool,
     /// The latest state machine version that the application supports. The field `version` holds
     /// the version that the group currently uses.
     supported: u32,
@@ -110,6 +112,7 @@ impl Machine {
             verifies_by_default: is_sqlite.then(Arc::default),
             requests_persist: Cell::new(false),
             proposal_ends: Vec::new(),
+            is_batch_split: false,
             supported,
             version: 1,
             deadline: None,
@@ -263,6 +266,7 @@ impl StateMachine for Machine {
     ) {
         let ends = std::mem::take(&mut self.proposal_ends);
         let proposals = commands.split_inclusive(|(_, at)| ends.binary_search(&at.index).is_ok());
+        let is_split = std::mem::take(&mut self.is_batch_split);
         let turn = self.is_busy.then(|| lock(&self.turn));
         let mut took = Duration::ZERO;
         let apply = |py: Python<'_>| {
@@ -274,7 +278,7 @@ impl StateMachine for Machine {
                     return Ok(None);
                 }
                 took = began.elapsed();
-                let asked = self.ask_deadline(py);
+                let asked = if is_split { Ok(deadline) } else { self.ask_deadline(py) };
                 deadline = asked.map_err(|error| io::Error::other(self.failed(py, error)))?;
             }
             Ok::<_, io::Error>(deadline)
@@ -311,6 +315,10 @@ impl StateMachine for Machine {
         if self.has_timers && !self.is_sqlite {
             self.proposal_ends.push(index);
         }
+    }
+
+    fn note_split_batch(&mut self) {
+        self.is_batch_split = !self.is_sqlite;
     }
 
     fn take_persist_request(&mut self) -> bool {

@@ -138,6 +138,10 @@ impl StateMachine for Confined<Box<dyn StateMachine>> {
         self.get_mut().note_end_of_proposal(index);
     }
 
+    fn note_split_batch(&mut self) {
+        self.get_mut().note_split_batch();
+    }
+
     fn take_persist_request(&mut self) -> bool {
         self.get_mut().take_persist_request()
     }

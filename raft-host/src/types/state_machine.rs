@@ -178,6 +178,11 @@ pub trait StateMachine: Send {
         let _ = index;
     }
 
+    /// For language bindings: the next call of `apply_many` ends where no running member's would,
+    /// because this member applies commands singly after a crash.
+    #[doc(hidden)]
+    fn note_split_batch(&mut self) {}
+
     /// For language bindings: whether a replay might judge a command differently that was applied
     /// since the last call. The host then calls `persist` at once, but at most once a second.
     #[doc(hidden)]

@@ -161,13 +161,16 @@ impl Application {
         self.term = entry.term.0;
         self.requests.expire(self.time);
         while !parts.is_empty() {
-            let part = Part::take(&mut parts).ok_or(Failure::UnknownFormat)?;
+            let mut part = Part::take(&mut parts).ok_or(Failure::UnknownFormat)?;
             plain.reserve(part.count as usize);
             let end = self.results.len() + plain.len() + part.count as usize;
-            for (kind, body) in part {
+            while let Some((kind, body)) = part.next() {
                 if kind == Kind::Plain && !self.is_next_skipped() {
                     plain.push((body, self.next_at()));
                     if self.notes.as_ref().is_some_and(Notes::is_stepping) {
+                        if self.continues_plain(part) {
+                            machine.program.note_split_batch();
+                        }
                         self.noted(|results| apply_plain(machine, plain, results))?;
                     }
                     continue;
@@ -194,6 +197,11 @@ impl Application {
     const fn next_at(&mut self) -> At {
         self.commands += 1;
         At { index: self.commands, term: self.term, time: Duration::from_micros(self.time) }
+    }
+
+    /// Whether the next command in `rest` would share a call of `apply_many` with the last one.
+    fn continues_plain(&self, mut rest: Part<'_>) -> bool {
+        rest.next().is_some_and(|(kind, _)| kind == Kind::Plain) && !self.is_next_skipped()
     }
 
     fn is_next_skipped(&self) -> bool {
