@@ -1,8 +1,7 @@
 """A lock service with leases. Start `locks.py ID HTTP_PORT ADDRESS...` once for each address.
 
 `tools/python-env` installs its dependencies. To take a lock:
-`curl -X PUT -H 'Idempotency-Key: 1' 'http://127.0.0.1:8001/locks/door?owner=ann&seconds=30'`
-"""
+`curl -X PUT -H 'Idempotency-Key: 1' 'http://127.0.0.1:8001/locks/door?owner=ann&seconds=30'`"""
 
 import argparse
 import asyncio
@@ -13,6 +12,7 @@ from typing import Annotated
 import uvicorn
 from fastapi import FastAPI, Header, Query, Request
 from fastapi.responses import JSONResponse, PlainTextResponse, Response
+from timers import Timers
 
 import raftcore
 from raftcore import aio
@@ -33,36 +33,35 @@ class Hold:
 @dataclass(frozen=True)
 class Lease:
     owner: str
-    # A fencing token. It grows with each new holder, so that a resource can refuse earlier holders.
-    token: tuple[int, int]
+    token: tuple[int, int]  # Grows with each new holder, so a resource can fence off earlier ones.
     expires: float
 
 
 class Locks(raftcore.StateMachine, codec=MsgspecCodec(Hold, Lease)):
     def __init__(self) -> None:
-        self.leases: dict[str, Lease] = {}
+        self.restore({})
 
     def apply(self, command: Hold, at: raftcore.At) -> Lease | None:
         held = self.leases.get(command.name)
         if held and held.owner != command.owner:
             raise raftcore.Rejected(f"{held.owner} holds the lock")
         if command.seconds is None:
-            return self.leases.pop(command.name, None)
+            return self.leases.pop(command.name)
         token = held.token if held else (at.term, at.index)
-        self.leases[command.name] = Lease(command.owner, token, at.time + command.seconds)
-        return self.leases[command.name]
+        self.leases.set(command.name, Lease(command.owner, token, at.time + command.seconds))
+        return self.leases.get(command.name)
 
     def next_deadline(self) -> float | None:
-        return min((lease.expires for lease in self.leases.values()), default=None)
+        return self.leases.earliest()
 
     def on_deadline(self, at: raftcore.At) -> None:
-        self.leases = {name: it for name, it in self.leases.items() if it.expires > at.time}
+        self.leases.pop_due(at.time)
 
     def save(self) -> dict[str, Lease]:
-        return self.leases
+        return self.leases.save()
 
     def restore(self, snapshot: dict[str, Lease]) -> None:
-        self.leases = snapshot
+        self.leases: Timers[Lease] = Timers(snapshot, lambda lease: lease.expires)
 
 
 def service(host: aio.Host, group: aio.Group[Locks]) -> FastAPI:
