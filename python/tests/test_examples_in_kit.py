@@ -46,6 +46,11 @@ def statement(module, random):
     )
 
 
+def statements(module, random):
+    insert = ("INSERT INTO stock VALUES (?, random())", [word(module, random)])
+    return [insert, (random.choice(["SELECT * FROM stock", "DELETE FROM stock", "typo"]), [])]
+
+
 # For each class, a function that makes a random command.
 COMMANDS = {
     "Accounts": payment,
@@ -59,6 +64,7 @@ COMMANDS = {
     "Tally": word,
     "Tally2": word,
     "Sql": statement,
+    "Statements": statements,
     "Queue": lambda module, random: random.choice([b"push tea", b"push milk", b"pop"]),
     "Till": lambda module, random: module.Pay(Decimal(random.randrange(999)) / 100),
     "Locks": lambda module, random: module.Hold(
