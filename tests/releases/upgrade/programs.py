@@ -191,6 +191,11 @@ def play_member(release: str, path: str) -> None:
     run(sys.executable, HERE / "core_example.py", test, *build(release, path))
 
 
+def play_workers(release: str, path: str) -> None:
+    """Runs the release's own test of its web application under gunicorn and uvicorn."""
+    run(PYTHON, HERE / "workers_example.py", sources(release) / "tests/host/examples/workers.py")
+
+
 def play_with_cmake(release: str, path: str) -> None:
     """Builds a CMake project against the installed library, and runs the project's own tests."""
     source, folder = find(sources(release), path), output(release, path)
@@ -260,6 +265,7 @@ PROGRAMS: dict[str, Callable[[str, str], None]] = {
     "examples/host/store-rocksdb": play_with_cmake,
     "examples/host/tutorial/tally.py": play_tally,
     "examples/host/tutorial/tally2.py": play_tally,
+    "examples/host/workers": play_workers,
 }
 """Maps each example program to the function that runs it. The three key-value services are not
 listed: `services` builds them.
@@ -285,6 +291,7 @@ IN_OTHER_PARTS = {
     "examples/host/store-rocksdb": "tests/host/examples",
     "examples/host/tutorial/tally.py": "tests/guide",
     "examples/host/tutorial/tally2.py": "tests/guide",
+    "examples/host/workers": "tests/host/examples",
     "raft-core/examples/cluster.rs": "rust",
     "raft-core/examples/membership.rs": "rust",
     "raft-log/examples/durable.rs": "rust",

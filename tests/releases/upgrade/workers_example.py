@@ -1,0 +1,27 @@
+"""Runs a release's examples/host/workers on the current package, under that release's own test.
+
+usage: workers_example.py TEST
+
+TEST is the release's tests/host/examples/workers.py, which finds the example in its own tree. The
+servers come from the environment of the Python that runs this script.
+"""
+
+import importlib
+import signal
+import sys
+import unittest
+from pathlib import Path
+
+
+def main() -> None:
+    test = Path(sys.argv[1])
+    sys.path.insert(0, str(test.parent))
+    module = importlib.import_module(test.stem)
+    vars(module)["BIN"] = Path(sys.executable).parent
+    # Stop the servers also after SIGTERM, which does not reach their process groups.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    unittest.main(module, argv=sys.argv[:1])
+
+
+if __name__ == "__main__":
+    main()
