@@ -6,6 +6,7 @@ import gc
 import inspect
 import json
 import queue
+import shutil
 import signal
 import threading
 import time
@@ -13,6 +14,7 @@ import typing
 import uuid
 import weakref
 from concurrent.futures import Future, ThreadPoolExecutor
+from functools import partial
 
 import pytest
 from conftest import Jobs, free_addresses
@@ -120,6 +122,37 @@ def test_a_replay_calls_next_deadline_after_the_same_commands(tmp_path, single_t
             for number in commands:
                 alarm.set(number)
             assert group.read(lambda alarm: set(alarm.seen)) == set(range(20))
+
+
+def test_a_replay_after_a_crash_calls_next_deadline_after_the_same_commands(tmp_path):
+    class Recording(Jobs):
+        def __init__(self):
+            super().__init__()
+            self.seen = []
+
+        def next_deadline(self):
+            self.seen.append(len(self.jobs))
+
+        def on_deadline(self, at):
+            pass
+
+    async def run(folder, *, writes):
+        async with aio.Host(tmp_path / folder, **ALONE) as host:
+            group = await host.group(machine := Recording())
+            session = await group.session()
+            once = partial(group.propose_once, "id")
+            calls = [group.propose] * 3
+            for others in ([session.propose], [once], [once], []) if writes else ():
+                await asyncio.gather(*(call("job") for call in calls + others + calls))
+            await group.barrier()
+            if writes:  # The copy of a running host's folder looks like one after a crash.
+                ignored = shutil.ignore_patterns("*.sock")
+                shutil.copytree(tmp_path / folder, tmp_path / "crashed", ignore=ignored)
+            return machine.seen
+
+    running = asyncio.run(run("running", writes=True))
+    assert len(running) < running[-1] == 26
+    assert asyncio.run(run("crashed", writes=False)) == running
 
 
 def test_a_replay_with_timers_is_one_batch_that_fails_as_a_whole(tmp_path):

@@ -194,6 +194,16 @@ impl Engines {
         self.settle();
     }
 
+    /// Holds back the digests that a host computes from copies of its state. If `is_held` is false,
+    /// lets them run.
+    pub(crate) fn hold_digests(&mut self, host: u64, is_held: bool) {
+        let outside = &mut self.side(host).outside;
+        let held = replace(&mut outside.held_digests, is_held.then(Vec::new));
+        outside.jobs.extend(held.into_iter().flatten());
+        self.turn(host);
+        self.settle();
+    }
+
     /// Sets how long `host` takes to apply each command of group 1.
     pub(crate) fn set_apply_time(&mut self, host: u64, time: Duration) {
         let gate = Arc::clone(&self.controls[&host].apply);

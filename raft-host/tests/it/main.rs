@@ -63,4 +63,5 @@ mod tls;
 mod traces;
 #[cfg(feature = "serde")]
 mod typed;
+mod verifying;
 mod versions;

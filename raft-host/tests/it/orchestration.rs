@@ -197,3 +197,18 @@ fn a_state_machine_is_persisted_at_the_configured_interval_and_only_after_change
     engines.run(10 * ELECTION_TIMEOUT);
     assert_eq!(controls.persist.passed(), before + 1);
 }
+
+#[test]
+fn a_requested_persist_comes_at_once_but_at_most_once_a_second() {
+    let mut engines = Engines::founded(1);
+    let controls = Arc::clone(&engines.controls[&1]);
+    let mut delay = |requests| {
+        let before = controls.persist.passed();
+        (0..requests).for_each(|_| engines.write(1, "persist"));
+        let took = engines.run_until(|_| controls.persist.passed() > before);
+        assert_eq!(controls.stored(), Some(engines.commands(1)));
+        (took, controls.persist.passed() - before)
+    };
+    assert_eq!(delay(1), (Duration::ZERO, 1));
+    assert_eq!(delay(5), (Duration::from_secs(1), 1));
+}

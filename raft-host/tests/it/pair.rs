@@ -42,6 +42,8 @@ pub(crate) struct Outside {
     pub(crate) jobs: Vec<Job>,
     /// While this is set, none of the engine's background jobs (such as state machine calls) runs.
     pub(crate) hangs: bool,
+    /// While this is `Some`, it takes the jobs that compute a digest from a copy of the state.
+    pub(crate) held_digests: Option<Vec<Job>>,
     /// If set, this function is called after each state machine call, and returns how much
     /// simulated time that call takes.
     pub(crate) call_time: Option<Box<dyn FnMut() -> Duration + Send>>,
@@ -85,7 +87,8 @@ impl Environment for Outside {
         self.answers.extend(answers.drain(..));
     }
     fn run(&mut self, job: Job) {
-        self.jobs.push(job);
+        let held = self.held_digests.as_mut().filter(|_| format!("{job:?}").contains("DigestCopy"));
+        held.unwrap_or(&mut self.jobs).push(job);
     }
     fn run_now(&mut self, job: Job) -> Option<Done> {
         if self.hangs {

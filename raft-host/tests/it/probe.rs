@@ -5,7 +5,7 @@ use std::io::{self, Read, Write};
 use std::sync::{Arc, Condvar, Mutex};
 use std::time::Duration;
 
-use raftcore_host::{ApplyError, At, ErrorKind, Group, Host, Pending, StateMachine};
+use raftcore_host::{ApplyError, At, ErrorKind, Frozen, Group, Host, Pending, StateMachine};
 
 use crate::support::{Cluster, wait_for};
 
@@ -72,6 +72,8 @@ pub(crate) struct Controls {
     pub(crate) save: Arc<Gate>,
     pub(crate) restore: Arc<Gate>,
     pub(crate) persist: Arc<Gate>,
+    /// Counts the digests that were computed to their end.
+    pub(crate) digest: Arc<Gate>,
     is_durable: bool,
     /// The host's metadata (the `mark`) and the state, as the last `persist` call stored them.
     database: Mutex<Option<(Vec<u8>, State)>>,
@@ -97,15 +99,20 @@ struct State {
 /// A test state machine that stores every command, and returns the command's index.
 /// Some commands are special. "timer:MILLISECONDS" starts a timer, which stores "fired@INDEX" when
 /// it fires. "set:ROW:…" replaces the earlier command for that row. "forget:…" is not stored.
-/// "fail" makes `apply` fail.
+/// "fail" makes `apply` fail. "persist" asks the host for a call of `persist`.
 pub(crate) struct Probe {
     state: State,
+    requests_persist: bool,
     controls: Arc<Controls>,
 }
 
 impl Probe {
     pub(crate) fn boxed(controls: &Arc<Controls>) -> Box<Self> {
-        Box::new(Self { state: State::default(), controls: Arc::clone(controls) })
+        Box::new(Self {
+            state: State::default(),
+            requests_persist: false,
+            controls: Arc::clone(controls),
+        })
     }
 }
 
@@ -119,6 +126,7 @@ impl StateMachine for Probe {
         if command == "fail" {
             return Err(ApplyError::Failed("on purpose".to_owned()));
         }
+        self.requests_persist |= command == "persist";
         if let Some(delay) = command.strip_prefix("timer:") {
             self.state.deadline = Some(at.time + Duration::from_millis(delay.parse().unwrap()));
         }
@@ -130,6 +138,15 @@ impl StateMachine for Probe {
             self.state.commands.push(command);
         }
         Ok(at.index.to_string().into())
+    }
+
+    fn freeze_digest(&self) -> Option<Frozen> {
+        let (commands, gate) = (self.state.commands.join(" "), Arc::clone(&self.controls.digest));
+        Some(Box::new(move |out| out.write_all(commands.as_bytes()).map(|()| gate.pass())))
+    }
+
+    fn take_persist_request(&mut self) -> bool {
+        std::mem::take(&mut self.requests_persist)
     }
 
     fn next_deadline(&self) -> Option<Duration> {

@@ -1,0 +1,86 @@
+"""Tests what `raftcore.sqlite` does about a program's mistake that counts as a bad value."""
+
+import shutil
+
+import pytest
+from processes import wait_until
+from sqlite_support import Scripted, committed, query, sql, started
+
+import raftcore as raft
+
+INSERT = "INSERT INTO t (note) VALUES (?)"
+NO_COMMA = f"db.execute({INSERT!r}, ('tea'))"
+WRAPPED = """
+try: {}
+except Exception as error:
+    wrapper = LookupError()
+    wrapper.orig = error
+    raise wrapper
+"""
+BINDING_MISTAKES = [
+    NO_COMMA,
+    WRAPPED.format(NO_COMMA),
+    f"db.execute({INSERT!r}, (5))",
+    f"db.execute({INSERT!r}, {{'note': 5}})",
+    f"db.cursor().executemany({INSERT!r}, ['tea'])",
+    "db.execute('INSERT INTO t (note) VALUES (:note)', {'notes': 5})",
+]
+OTHER_BAD_VALUES = [
+    f"db.execute({INSERT!r}, [['list']])",
+    "db.execute('SELECT json(?)', ['{'])",
+    f"try: {NO_COMMA}\nexcept sqlite3.Error: raise raft.Rejected('own')",
+]
+
+
+@pytest.fixture
+def machine(tmp_path):
+    with Scripted(tmp_path / "db") as machine:
+        machine.persisted()
+        yield machine
+
+
+def requests_persist(machine, command):
+    with pytest.raises(raft.Rejected) as caught:
+        machine._raftcore_apply(command, raft.At(1, 0))
+    return hasattr(caught.value, "_raftcore_needs_persist")
+
+
+@pytest.mark.parametrize("command", BINDING_MISTAKES)
+def test_a_binding_mistake_persists_and_warns_once(machine, caplog, command):
+    assert requests_persist(machine, command) and requests_persist(machine, command)
+    [warning] = caplog.messages
+    assert "INSERT INTO t (note)" in warning and "needs a version" in warning
+
+
+@pytest.mark.parametrize("command", OTHER_BAD_VALUES)
+def test_another_bad_value_persists_without_a_warning(machine, caplog, command):
+    assert requests_persist(machine, command)
+    assert not caplog.messages
+
+
+@pytest.mark.parametrize("command", ["raise raft.Rejected", sql("INSERT INTO t (n) VALUES (-1)")])
+def test_an_ordinary_rejection_does_not_persist(machine, command):
+    assert not requests_persist(machine, command)
+
+
+def test_each_statement_warns_up_to_a_limit(machine, caplog):
+    for number in range(200):
+        requests_persist(machine, f"db.execute('SELECT {number}, ?')")
+    assert len(caplog.messages) == 100
+
+
+def test_a_crash_and_a_corrected_program_do_not_judge_the_command_again(tmp_path):
+    class Corrected(Scripted):
+        def apply(self, command, at):
+            return super().apply(command.replace("('tea')", "('tea',)"), at)
+
+    with started(tmp_path / "running") as group:
+        group.propose(sql("INSERT INTO t (note) VALUES ('before')"))
+        with pytest.raises(raft.Rejected):
+            group.propose(NO_COMMA)
+        wait_until("the commit", lambda: committed(tmp_path / "running/db", "SELECT * FROM t"))
+        group.propose(sql("INSERT INTO t (note) VALUES ('after')"))
+        ignored = shutil.ignore_patterns("*.sock", "*-shm")
+        shutil.copytree(tmp_path / "running", tmp_path / "crashed", ignore=ignored)
+    with started(tmp_path / "crashed", Corrected) as group:
+        assert query(group, "SELECT id, note FROM t") == [(1, "before"), (2, "after")]

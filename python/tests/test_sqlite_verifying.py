@@ -1,0 +1,191 @@
+"""Tests how `raftcore.sqlite` computes its digest, and when it verifies by itself."""
+
+import math
+import threading
+from contextlib import ExitStack, contextmanager
+
+import pytest
+from conftest import Jobs, free_addresses
+from processes import wait_until
+from sqlite_support import SCHEMA, Scripted, query, sql, started, with_scripts
+
+import raftcore as raft
+from raftcore._host.digest import digest_of
+from raftcore._host.sqlite import digests
+
+ROWS = sql("INSERT INTO t (n) VALUES (1), (2.5), (x'ff'), (CAST(x'ff' AS TEXT)), (NULL)")
+# The command inserts another row on each member.
+MISTAKE = "import uuid; db.execute('INSERT INTO t (note) VALUES (?)', [str(uuid.uuid4())])"
+DIFFER = "the members' states differ"
+
+
+def extended(script):
+    """A database with a function and a collation of the program."""
+
+    class Extended(with_scripts(SCHEMA + script)):
+        def __init__(self, path):
+            super().__init__(path)
+            self.db.create_function("twice", 1, lambda n: 2 * n, deterministic=True)
+            self.db.create_function("abs", 1, lambda n: 7, deterministic=True)
+            self.db.create_collation("reverse", lambda a, b: (a < b) - (a > b))
+
+    return Extended
+
+
+class OwnDigest(Scripted):
+    def state_digest(self):
+        return "own"
+
+
+class OwnPersist(Scripted):
+    def persist(self, mark):
+        return super().persist(mark)
+
+
+FOR_READERS = {
+    "plain": Scripted,
+    "full text": extended("CREATE VIRTUAL TABLE u USING fts5(a); INSERT INTO u VALUES ('x');"),
+    "stored": extended("CREATE TABLE u (a, b AS (twice(a)) STORED); INSERT INTO u VALUES (1);"),
+    "collation": extended("CREATE TABLE u (a COLLATE reverse UNIQUE); INSERT INTO u VALUES ('x');"),
+}
+NOT_FOR_READERS = {
+    "virtual": extended("CREATE TABLE u (a, b AS (abs(a))); INSERT INTO u VALUES (1);"),
+    "unreadable": extended("CREATE TABLE u (a COLLATE reverse PRIMARY KEY) WITHOUT ROWID;"),
+    "other order": extended(
+        "CREATE TABLE u (a PRIMARY KEY, b) WITHOUT ROWID; CREATE INDEX i ON u (b COLLATE reverse);"
+    ),
+    "own digest": OwnDigest,
+    "own persist": OwnPersist,
+}
+
+
+@contextmanager
+def members(folder, kind=Scripted, count=2, **options):
+    """Yield a list of each member's host and group."""
+    addresses = free_addresses(count)
+    with ExitStack() as stack:
+        opened = []
+        for id in addresses:
+            machine = stack.enter_context(kind(folder / f"db-{id}"))
+            host = raft.Host(folder / f"log-{id}", id=id, members=addresses, timeout=120, **options)
+            opened.append((stack.enter_context(host), host.group(machine)))
+        yield opened
+
+
+@pytest.fixture
+def endless(monkeypatch):
+    """Make digests go on until `may_end` is set. The result has that event, and `began`."""
+    hash_rows = digests._hash_rows
+
+    def slowly(*arguments):
+        slowly.began.set()
+        while not slowly.may_end.wait(0.01):
+            yield b""
+        yield from hash_rows(*arguments)
+
+    slowly.began, slowly.may_end = threading.Event(), threading.Event()
+    monkeypatch.setattr(digests, "_hash_rows", slowly)
+    yield slowly
+    slowly.may_end.set()
+
+
+@pytest.mark.parametrize("kind", FOR_READERS.values(), ids=FOR_READERS)
+def test_a_reader_computes_the_digest_of_the_state_at_its_start(tmp_path, kind):
+    with kind(tmp_path / "db") as machine:
+        machine.persisted()
+        machine._raftcore_apply(ROWS, raft.At(1, 0))
+        machine.persist(b"1")
+        expected, steps = digest_of(machine), machine._raftcore_freeze_digest()
+        machine._raftcore_apply(ROWS, raft.At(2, 0))
+        machine.persist(b"2")
+        assert b"".join(steps) == expected != digest_of(machine)
+        assert machine._raftcore_verifies_by_default()
+
+
+@pytest.mark.parametrize("kind", NOT_FOR_READERS.values(), ids=NOT_FOR_READERS)
+def test_a_database_that_a_reader_could_misread_computes_its_own_digest(tmp_path, kind):
+    with started(tmp_path, kind) as group:
+        assert group.verify().silent == ()
+        assert group.read(kind._raftcore_freeze_digest) is None
+        assert not group.read(kind._raftcore_verifies_by_default)
+
+
+def test_a_command_that_adds_a_virtual_column_ends_the_use_of_readers(tmp_path):
+    with started(tmp_path) as group:
+        group.propose(sql("ALTER TABLE t ADD COLUMN double AS (2 * n)"))
+        group.verify()
+        assert group.read(Scripted._raftcore_freeze_digest) is None
+
+
+@pytest.mark.parametrize("single_thread", [False, True])
+def test_writes_and_snapshots_go_on_during_verify(tmp_path, endless, single_thread):
+    options = {"verify_interval": math.inf, "single_thread": single_thread}
+    with members(tmp_path, **options) as [(_, group), _]:
+        found = []
+        verifying = threading.Thread(target=lambda: found.append(group.verify()))
+        verifying.start()
+        assert endless.began.wait(120)
+        group.propose(MISTAKE)
+        group.snapshot()
+        endless.may_end.set()
+        verifying.join()
+        assert [(it.index, it.differing, it.silent) for it in found] == [(0, (), ())]
+
+
+def test_close_abandons_a_check_and_its_reader(tmp_path, endless, caplog):
+    with members(tmp_path):
+        assert endless.began.wait(120)
+    # SQLite deletes the WAL when its last connection closes.
+    assert not list(tmp_path.glob("*-wal"))
+    assert "digest" not in caplog.text and "failed" not in caplog.text
+
+
+def restart_after(folder, command, **options):
+    """Apply a command without checks, and return a context that starts the members again."""
+    with members(folder, verify_interval=math.inf) as opened:
+        opened[0][1].propose(command)
+        opened[1][1].barrier()
+    return members(folder, **options)
+
+
+def test_a_small_database_warns_of_a_difference_by_default(tmp_path, caplog):
+    with restart_after(tmp_path, MISTAKE) as [(host, group), _]:
+        wait_until("the metric", lambda: 'differing_members{group="1"} 2' in host.metrics())
+        wait_until("the warning", lambda: f"{DIFFER}, on hosts [1, 2]" in caplog.text)
+        assert len(query(group, "SELECT * FROM t")) == 1
+
+
+def test_a_large_file_and_another_group_are_not_checked_by_default(tmp_path, caplog):
+    large = MISTAKE + "\n" + sql("INSERT INTO t (n) VALUES (zeroblob(32 << 20))")
+    with ExitStack() as stack, restart_after(tmp_path, large) as opened:
+        others = [host.group(machine := Jobs(), id=2) for host, _ in opened]
+        machine.jobs.append("only here")
+        others[0].barrier()
+        opened[0][1].barrier()
+        # Groups are checked in turn, so this one's warning would come last.
+        for number, (host, _) in enumerate(opened):
+            database = stack.enter_context(Scripted(tmp_path / f"small-{number}"))
+            database.migrations = (f"CREATE TABLE t{number} (n)",)
+            host.group(database, id=3)
+        wait_until("the warning", lambda: caplog.text.count(f"group 3: {DIFFER}") == 2)
+    assert caplog.text.count(DIFFER) == 2
+
+
+def test_the_option_checks_a_database_that_the_default_leaves_out(tmp_path, caplog):
+    with members(tmp_path, OwnPersist, verify_interval=0.01) as [(_, group), _]:
+        group.propose(MISTAKE)
+        wait_until("the warning", lambda: DIFFER in caplog.text)
+
+
+def test_an_infinite_interval_turns_the_checks_off(tmp_path, endless):
+    with members(tmp_path, verify_interval=math.inf) as [(_, group), _]:
+        group.propose(ROWS)
+        wait_until("the group to rest", lambda: group.status().is_resting)
+        # A host looks for due checks twice a second.
+        assert not endless.began.wait(2)
+
+
+@pytest.mark.parametrize("interval", [0, -1, -math.inf, math.nan, "60"])
+def test_an_invalid_interval_is_refused(tmp_path, interval):
+    with pytest.raises((ValueError, TypeError, raft.UsageError), match="verify_interval"):
+        raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}, verify_interval=interval)

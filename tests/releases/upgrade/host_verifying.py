@@ -1,0 +1,135 @@
+"""Checks that healthy members with SQLite are never accused, also beside those of a release.
+
+usage: host_verifying.py FOLDER_OF_THE_RELEASED_PACKAGE
+
+Every member writes all the time, and takes many snapshots. Today's members check twice a second.
+Members are upgraded, killed, added and removed. After each step, every member calls `verify`, and
+must find nobody differing and nobody silent. No member may ever warn of a difference.
+"""
+
+import sys
+import threading
+import time
+from contextlib import suppress
+from itertools import count
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
+
+from processes import PATIENCE_SECONDS, Cluster, free_addresses
+
+import raftcore
+from raftcore.sqlite import Database
+
+FOUNDERS = (1, 2, 3)
+
+
+class Notes(Database):
+    # The rows make a digest last for several writes.
+    migrations = (
+        """
+        PRAGMA raftcore_rules = 2;
+        CREATE TABLE notes (id INTEGER PRIMARY KEY, text, number, data);
+        CREATE VIRTUAL TABLE words USING fts5(text);
+        WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 5000)
+        INSERT INTO notes SELECT i, 'é' || i, i / 7.0, zeroblob(i % 9) FROM n;
+        """,
+    )
+
+    def apply(self, text: str, at: raftcore.At) -> None:
+        self.db.execute("INSERT INTO notes (text, data) VALUES (?, randomblob(4))", (text,))
+        self.db.execute("INSERT INTO words VALUES (?)", (text,))
+
+
+def write(group: raftcore.Group[Notes]) -> None:
+    for number in count():
+        with suppress(raftcore.RaftError):
+            group.propose(f"note {number}")
+        time.sleep(0.02)
+
+
+def serve(id: int, addresses: list[str]) -> None:
+    """Runs a member, which answers `ready`, `verify`, `add ID` and `remove ID`."""
+    everybody = dict(enumerate(addresses, 1))
+    members = {founder: everybody[founder] for founder in FOUNDERS}
+    has_option = "verify_interval" in (raftcore.Host.__doc__ or "")
+    options = {"verify_interval": 0.01} if has_option else {}
+    with (
+        Notes(f"{id}.sqlite") as notes,
+        raftcore.Host(
+            f"data-{id}",
+            id=id,
+            members=members,
+            listen=everybody[id],
+            snapshot_entries=100,
+            timeout=PATIENCE_SECONDS,
+            **options,  # type: ignore[arg-type]
+        ) as host,
+    ):
+        group = host.group(notes)
+        threading.Thread(target=write, args=(group,), daemon=True).start()
+        for line in sys.stdin:
+            match line.split():
+                case ["ready"]:
+                    group.barrier()
+                    print(Path(raftcore.__file__).parent.parent, flush=True)
+                case ["verify"]:
+                    found = group.verify()
+                    print(found.differing, found.silent, flush=True)
+                case ["add", other]:
+                    group.add_member(int(other), everybody[int(other)])
+                    print(group.wait_until_voter(int(other)), flush=True)
+                case ["remove", other]:
+                    print(group.remove_member(int(other)), flush=True)
+
+
+class Group:
+    def __init__(self, cluster: Cluster, released: str) -> None:
+        self.cluster, self.released = cluster, released
+        self.addresses = free_addresses((*FOUNDERS, 4)).values()
+        self.is_released: dict[int, bool] = {}
+
+    def start(self, id: int, *, is_released: bool) -> None:
+        command = (sys.executable, Path(__file__).resolve(), "--member", id, *self.addresses)
+        self.cluster.start(id, *command, env={"PYTHONPATH": self.released if is_released else ""})
+        self.is_released[id] = is_released
+
+    def check(self, step: str) -> None:
+        for id, member in self.cluster.running.items():
+            if (member.ask("ready") == self.released) != self.is_released[id]:
+                sys.exit(f"member {id} imported the wrong version of the package")
+        for id, member in self.cluster.running.items():
+            if (found := member.ask("verify")) != "[] []":
+                sys.exit(f"after {step}, member {id} finds these differing and silent: {found}")
+        print(f"all members are equal after {step}", flush=True)
+
+
+def main(released: str) -> None:
+    with Cluster() as cluster:
+        group = Group(cluster, released)
+        for id in FOUNDERS:
+            group.start(id, is_released=True)
+        group.check("the start")
+        for id in (1, 2):
+            cluster.stop(id)
+            group.start(id, is_released=False)
+            group.check(f"the upgrade of {id}")
+        for id in FOUNDERS:
+            cluster.kill(id)
+            group.start(id, is_released=False)
+            group.check(f"the kill of {id}")
+        group.start(4, is_released=False)
+        cluster[1].ask("add 4")
+        group.check("adding 4")
+        cluster[4].ask("remove 1")
+        cluster.stop(1)
+        group.check("removing 1")
+        if "states differ" in (log := cluster.log()) or "digest" in log:
+            sys.exit(f"a healthy member has warned:\n{log}")
+
+
+if __name__ == "__main__":
+    if sys.argv[1] == "--member":
+        serve(int(sys.argv[2]), sys.argv[3:])
+    else:
+        main(str(Path(sys.argv[1]).resolve()))
