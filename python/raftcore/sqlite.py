@@ -19,6 +19,7 @@ from ._host.sqlite import bad_values, digests, files, migrations
 from ._host.sqlite.connection import GuardedConnection
 from ._host.sqlite.errors import rejection_reason
 from ._host.sqlite.importing import steps
+from ._host.sqlite.snapshots import Snapshots
 from ._host.state_machine import StateMachine, overrides
 
 __all__ = ["Database", "import_file"]
@@ -59,6 +60,7 @@ class Database(StateMachine):
         self._raftcore_db = GuardedConnection(self._raftcore_path)
         self._raftcore_reader_check = digests.ReaderCheck()
         self._raftcore_warnings = bad_values.BindingWarnings()
+        self._raftcore_snapshots = Snapshots(self._raftcore_path)
         self._raftcore_version = 0
         self._raftcore_is_hosted = False
 
@@ -117,22 +119,7 @@ class Database(StateMachine):
 
     def freeze(self) -> Callable[[BinaryIO], None]:
         """Return a function that writes the committed state, as an SQLite file without the mark."""
-        # `persist` has just committed. A read transaction keeps seeing that state.
-        reader = sqlite3.connect(self._raftcore_path, check_same_thread=False)
-        reader.execute("BEGIN")
-        reader.execute("SELECT count(*) FROM raft_mark").fetchall()
-
-        def write(file: BinaryIO) -> None:
-            with closing(reader), files.scratch(f"{self._raftcore_path}-saving") as path:
-                with closing(sqlite3.connect(path, isolation_level=None)) as copy:
-                    copy.execute("PRAGMA synchronous = OFF")
-                    reader.backup(copy)
-                    reader.close()
-                    copy.execute("DELETE FROM raft_mark")
-                with path.open("rb") as pages:
-                    shutil.copyfileobj(pages, file)
-
-        return write
+        return self._raftcore_snapshots.freeze()
 
     def save_to(self, file: BinaryIO) -> None:
         """Write what `freeze` would."""
@@ -212,6 +199,7 @@ class Database(StateMachine):
         db = self._raftcore_db
         if replacement:
             db._replace_by(replacement)
+            self._raftcore_snapshots = Snapshots(self._raftcore_path)
         self._raftcore_version = migrations.load(db, self.migrations)
         self._raftcore_migrate(1)
 
