@@ -334,13 +334,53 @@ def test_an_export_needs_only_the_tables_and_columns_of_its_migrations(source, t
         assert query(group, "SELECT a FROM t") == [(1,)]
 
 
-def test_the_guides_query_gives_the_migration(source):
+def schema_by_the_guide(source):
     page = (RELEASED.parents[2] / "docs/src/host-sqlite-import.md").read_text()
+    return "".join(text for (text,) in committed(source, page.split("```sql")[1].split("```")[0]))
+
+
+def test_the_guides_query_gives_the_migration(source):
     write_file(source, f"{FILLED} CREATE VIRTUAL TABLE f USING fts5 (b); VACUUM")
     write_file(source, "CREATE VIEW v AS SELECT 1 -- a comment")
-    rows = committed(source, page.split("```sql")[1].split("```")[0])
-    with imported(source, with_scripts("".join(text for (text,) in rows))) as [group]:
+    with imported(source, with_scripts(schema_by_the_guide(source))) as [group]:
         assert query(group, "SELECT b FROM f('one')") == []
+
+
+VECTORS = "CREATE VIRTUAL TABLE v USING vec0(e float[2])"
+ADD_VECTORS = f"""PRAGMA writable_schema = ON;
+    INSERT INTO sqlite_master VALUES ('table', 'v', 'v', 0, '{VECTORS}')"""
+
+
+def test_the_guides_query_leaves_out_the_tables_of_sqlite_vec(source):
+    shadows = "info chunks rowids auxiliary vector_chunks00 metadatachunks01 metadatatext00"
+    script = "".join(f"CREATE TABLE v_{name} (n);" for name in shadows.split())
+    own = "CREATE TABLE v_history (n)\n;CREATE TABLE t_info (n)\n;"
+    write_file(source, script + own + ADD_VECTORS)
+    assert schema_by_the_guide(source) == f"{own}{VECTORS}\n;"
+
+
+@pytest.mark.parametrize("scripts", [[TABLE + VECTORS], [TABLE, VECTORS]])
+def test_a_module_that_the_class_lacks_is_not_blamed_on_the_migration(source, scripts):
+    write_file(source, TABLE + (ADD_VECTORS if len(scripts) == 1 else ""))
+    reason = f"migration {len(scripts)} .*no such module: vec0.* add it to `db` .*`__init__`$"
+    assert_refused(source, reason, with_scripts(*scripts))
+
+
+def test_or_rollback_in_a_comment_is_refused_with_its_place(source):
+    commented = "CREATE TABLE t (a UNIQUE, b /* commit or rollback */)"
+    write_file(source, commented)
+    assert_refused(source, "its table t .*remove or rollback.* in a comment")
+    assert_refused(source, "migration 1 .*or rollback.* in a comment", with_scripts(commented))
+
+
+def test_replace_cascades_after_an_import(source):
+    schema = f"{TABLE} CREATE TABLE child (a REFERENCES t (a) ON DELETE CASCADE);"
+    write_file(source, f"{schema} INSERT INTO t VALUES (1, 1); INSERT INTO child VALUES (1)")
+    with imported(source, with_scripts(schema)) as [group]:
+        group.propose(sql("INSERT INTO t VALUES (1, 2) ON CONFLICT DO UPDATE SET b = 2"))
+        assert query(group, "SELECT a FROM child") == [(1,)]
+        group.propose(sql("REPLACE INTO t VALUES (1, 3)"))
+        assert query(group, "SELECT a FROM child") == []
 
 
 def test_a_violated_check_is_no_damage(source, backup):

@@ -15,6 +15,8 @@ from .connection import GuardedConnection, Observer
 # The row of `raft_migrations` with this number says that the second rules are in force.
 _SWITCH_ROW = 0
 
+CURE = "; correct that script, and restart"
+
 _ADDED_BY_SUBCLASS = ("no such function", "no such collation", "no such module")
 
 _COMMENT = r"--[^\n]*|/\*.*?(?:\*/|\Z)"
@@ -61,7 +63,7 @@ def run(db: GuardedConnection, number: int, script: str) -> None:
         db._commit(None)
     except (sqlite3.Error, Rejected) as error:
         is_machine = db._failure or errors.is_fault_of_machine(error)
-        cure = "" if is_machine else "; correct that script, and restart"
+        cure = "" if is_machine else CURE
         raise ValueError(f"migration {number} failed: {error}{cure}") from error
 
 

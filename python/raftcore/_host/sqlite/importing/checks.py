@@ -8,7 +8,7 @@ from collections.abc import Generator
 from contextlib import contextmanager
 
 from ...._errors import Rejected
-from .. import errors
+from .. import errors, rules
 from ..connection import GuardedConnection
 
 # The program's own tables, indexes, views and triggers. Each kind comes after those that it needs.
@@ -36,6 +36,15 @@ def texts(db: GuardedConnection, sql: str, *values: object) -> list[tuple[str, .
     return [tuple(it.decode(errors="replace") for it in row) for row in db._query(sql, *values)]
 
 
+def special_cure(error: BaseException) -> str | None:
+    """Return the cure for an error that correct SQL can cause too."""
+    if _ADDED_BY_SUBCLASS.search(str(error)):
+        return "add it to `db` in your class's `__init__`"
+    if isinstance(error, Rejected) and rules.NEEDS_OWN_TRANSACTION.search(str(error).encode()):
+        return "change those words, even in a comment or a string"
+    return None
+
+
 @contextmanager
 def blaming(subject: str) -> Generator[None]:
     """Report an error of SQLite or of our rules as the fault of this part of the file."""
@@ -45,10 +54,7 @@ def blaming(subject: str) -> Generator[None]:
         if errors.is_fault_of_machine(error):
             raise
         cure = "or drop that from a copy of the file"
-        if _ADDED_BY_SUBCLASS.search(str(error)):
-            cure = f"add it to `db` in your class's `__init__`, {cure}"
-        else:
-            cure = f"correct {cure}"
+        cure = f"{special}, {cure}" if (special := special_cure(error)) else f"correct {cure}"
         raise Unsuitable(f"members cannot use {subject} ({error}): {cure}") from error
 
 
@@ -60,6 +66,9 @@ def check_definitions(empty: GuardedConnection, objects: list[tuple[str, ...]]) 
             if not sql.startswith(_VIRTUAL):
                 with blaming(f"its {kind} {name}"):
                     empty.execute(sql)
+                    # The end of the change would refuse this too, but without the object's name.
+                    if empty._has_new_schema and rules.NEEDS_OWN_TRANSACTION.search(sql.encode()):
+                        empty._check_schema()
 
 
 def check_triggers(db: GuardedConnection) -> None:

@@ -19,7 +19,7 @@ from ...backups import _replacing
 from ...blocking import Host
 from ...native import At
 from ...state_machine import StateMachine
-from .. import errors, rules
+from .. import errors, migrations, rules
 from ..connection import GuardedConnection
 from . import checks, original
 from .checks import Unsuitable
@@ -89,6 +89,9 @@ def _explaining(source: Path, backup: Path) -> Generator[None]:
     except ValueError as error:  # A migration reports the errors of the disk in this way too.
         if error.__cause__ and errors.is_fault_of_machine(error.__cause__):
             raise OSError(f"{failed}: {error}: {cure}") from error
+        if error.__cause__ and (special := checks.special_cure(error.__cause__)):
+            finding = str(error).removesuffix(migrations.CURE)
+            raise ValueError(f"{failed}: {finding}; {special}") from error
         raise
     except (NotAccepted, OutcomeUnknown, StoppedError) as error:
         raise OSError(f"{failed}: {error}: {cure}") from error
@@ -242,7 +245,8 @@ def _try_later_migrations(machine: Database) -> None:
         if errors.is_fault_of_machine(cause):
             raise
         done = machine.version_in_force
+        cure = checks.special_cure(cause) or "correct that script, or a copy of the file"
         raise Unsuitable(
             f"it stands for the result of migration {done}, but migration {done + 1} fails on it "
-            f"({cause}): correct that script, or a copy of the file"
+            f"({cause}): {cure}"
         ) from cause
