@@ -141,7 +141,8 @@ impl StateMachine for Probe {
     }
 
     fn freeze_digest(&self) -> Option<Frozen> {
-        let (commands, gate) = (self.state.commands.join(" "), Arc::clone(&self.controls.digest));
+        let (commands, gate) =
+            (format!("{:?}", self.state.commands), Arc::clone(&self.controls.digest));
         Some(Box::new(move |out| out.write_all(commands.as_bytes()).map(|()| gate.pass())))
     }
 

@@ -99,7 +99,7 @@ class Group:
             if (member.ask("ready") == self.released) != self.is_released[id]:
                 sys.exit(f"member {id} imported the wrong version of the package")
         for id, member in self.cluster.running.items():
-            if (found := member.ask("verify")) != "[] []":
+            if (found := member.ask("verify")) != "() ()":
                 sys.exit(f"after {step}, member {id} finds these differing and silent: {found}")
         print(f"all members are equal after {step}", flush=True)
 
