@@ -161,13 +161,13 @@ class Database(StateMachine):
             try:
                 return self.apply(command, at)
             except Rejected as rejection:
-                bad_values.request_persist(rejection, rejection.__context__)
+                bad_values.mark_for_persist(rejection, rejection.__context__)
                 raise
             except Exception as error:
                 if (reason := rejection_reason(error)) is not None:
                     self._raftcore_warnings.note(error)
-                    bad_values.request_persist(rejection := Rejected(reason), error)
-                    raise rejection from error
+                    # In a variable, the rejection would form a cycle that keeps the file locked.
+                    raise bad_values.mark_for_persist(Rejected(reason), error) from error
                 if self.version_in_force < len(self.migrations) and str(error).startswith(_MISSING):
                     hint = (
                         f"until `upgrade`, only {self.version_in_force} of the migrations have run"

@@ -24,13 +24,14 @@ _MAX_WARNINGS = 100
 _SHOWN_CHARACTERS = 200
 
 
-def request_persist(rejection: Rejected, cause: BaseException | None) -> None:
+def mark_for_persist(rejection: Rejected, cause: BaseException | None) -> Rejected:
     """If a bad value is the cause, have the host persist, so that no restart judges the command
     again. A violated constraint is the usual way to reject, and so would make it commit often."""
     if not isinstance(cause, Exception) or errors.rejection_reason(cause) is None:
-        return
+        return rejection
     if errors.code(errors.unwrapped(cause)) != sqlite3.SQLITE_CONSTRAINT:
         vars(rejection)["_raftcore_needs_persist"] = True
+    return rejection
 
 
 class BindingWarnings:
