@@ -5,9 +5,8 @@ from __future__ import annotations
 import logging
 import shutil
 import sqlite3
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import closing
-from functools import partial
 from os import PathLike
 from pathlib import Path
 from typing import Any, BinaryIO, Self
@@ -136,14 +135,13 @@ class Database(StateMachine):
         """Return a hash of the schema, and one of each table's rows."""
         return digests.of(self._raftcore_db)
 
-    def _raftcore_freeze_digest(self) -> Iterator[bytes] | None:
-        """Return the steps in which another thread computes the digest, or None if only
+    def _raftcore_freeze_digest(self) -> Callable[[], bytes] | None:
+        """Return a function with which another thread computes the digest, or None if only
         `state_digest` can. `persist` has just committed."""
         if not self._raftcore_can_freeze_digest():
             return None
-        steps = digests.freeze(self._raftcore_db, partial(encoded, codec=self._raftcore_codec))
-        next(steps)
-        return steps
+        compute, codec = digests.freeze(self._raftcore_db), self._raftcore_codec
+        return lambda: encoded(compute(), codec)
 
     def _raftcore_can_freeze_digest(self) -> bool:
         if any(overrides(self, name, Database) for name in ("state_digest", "persist")):

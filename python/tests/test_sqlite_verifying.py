@@ -75,16 +75,15 @@ def members(folder, kind=Scripted, count=2, **options):
 @pytest.fixture
 def endless(monkeypatch):
     """Make digests go on until `may_end` is set. The result has that event, and `began`."""
-    hash_rows = digests._hash_rows
+    check = digests._check_digest_is_wanted
 
-    def slowly(*arguments):
+    def slowly():
         slowly.began.set()
         while not slowly.may_end.wait(0.01):
-            yield b""
-        yield from hash_rows(*arguments)
+            check()
 
     slowly.began, slowly.may_end = threading.Event(), threading.Event()
-    monkeypatch.setattr(digests, "_hash_rows", slowly)
+    monkeypatch.setattr(digests, "_check_digest_is_wanted", slowly)
     yield slowly
     slowly.may_end.set()
 
@@ -95,10 +94,10 @@ def test_a_reader_computes_the_digest_of_the_state_at_its_start(tmp_path, kind):
         machine.persisted()
         machine._raftcore_apply(ROWS, raft.At(1, 0))
         machine.persist(b"1")
-        expected, steps = digest_of(machine), machine._raftcore_freeze_digest()
+        expected, compute = digest_of(machine), machine._raftcore_freeze_digest()
         machine._raftcore_apply(ROWS, raft.At(2, 0))
         machine.persist(b"2")
-        assert b"".join(steps) == expected != digest_of(machine)
+        assert compute() == expected != digest_of(machine)
         assert machine._raftcore_verifies_by_default()
 
 
@@ -132,12 +131,13 @@ def test_writes_and_snapshots_go_on_during_verify(tmp_path, endless, single_thre
         assert [(it.index, it.differing, it.silent) for it in found] == [(0, (), ())]
 
 
-def test_close_abandons_a_check_and_its_reader(tmp_path, endless, caplog):
-    with members(tmp_path):
+@pytest.mark.parametrize("kind", [Scripted, OwnPersist])
+def test_close_abandons_a_check_and_its_reader(tmp_path, endless, caplog, kind):
+    with members(tmp_path, kind, verify_interval=60):
         assert endless.began.wait(120)
     # SQLite deletes the WAL when its last connection closes.
     assert not list(tmp_path.glob("*-wal"))
-    assert "digest" not in caplog.text and "failed" not in caplog.text
+    assert "could not be computed" not in caplog.text and "failed" not in caplog.text
 
 
 def restart_after(folder, command, **options):

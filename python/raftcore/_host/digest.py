@@ -12,6 +12,7 @@ from enum import Enum
 from pathlib import PurePath
 from typing import Any
 
+from .native import _check_digest_is_wanted
 from .saving import saved_state
 from .state_machine import StateMachine
 from .typed.codec import Codec
@@ -71,6 +72,7 @@ class _Tree:
         self._known: dict[int, tuple[object, str | None]] = {}
 
     def text(self, value: Any) -> str:
+        _check_digest_is_wanted()
         kind = value.__class__
         # Avoid `repr`: it depends on Python's Unicode version, and fails for very large ints.
         if kind is str or kind is bytes or kind is bool or value is None:

@@ -33,6 +33,7 @@ __all__ = [
     "_SnapshotInput",
     "_SnapshotOutput",
     "_before_exit",
+    "_check_digest_is_wanted",
     "_decode",
     "_encode",
     "_encode_state",
@@ -63,6 +64,7 @@ class _Writable(Protocol):
 
 def _before_exit() -> None: ...
 def _is_in_callback() -> bool: ...
+def _check_digest_is_wanted() -> None: ...
 def _encode(value: object) -> bytes: ...
 def _encode_state(
     state: object, format_version: int | None = None, codec: Codec | None = None

@@ -8,10 +8,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use pyo3::exceptions::PyTypeError;
+use pyo3::exceptions::{PyOSError, PyTypeError};
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
-use raftcore_host::{ApplyError, At as Place, Frozen, StateMachine};
+use raftcore_host::{ApplyError, At as Place, Frozen, StateMachine, binding};
 
 use super::context::{call_back, in_new_context};
 use super::guards::lock;
@@ -427,12 +427,18 @@ impl StateMachine for Machine {
             return None;
         }
         // After an exception, the host calls `state_digest`, which reports a lasting cause.
-        let steps = call_back(|py| {
-            let steps = self.object.call_method0(py, "_raftcore_freeze_digest").ok()?;
-            (!steps.is_none(py)).then(|| ForkSafe::new(steps))
+        let frozen = call_back(|py| {
+            let frozen = self.object.call_method0(py, "_raftcore_freeze_digest").ok()?;
+            (!frozen.is_none(py)).then(|| ForkSafe::new(frozen))
         });
-        let (steps, group) = (steps.ok()??, self.group);
-        Some(Box::new(move |out| call_back(move |py| write_steps(steps.bind(py), out, group))?))
+        let (compute, group) = (frozen.ok()??, self.group);
+        Some(Box::new(move |out| {
+            let digest = call_back(move |py| {
+                let digest = compute.call0(py).and_then(|it| it.extract::<Vec<u8>>(py));
+                digest.map_err(|error| io::Error::other(report(py, group, &error)))
+            });
+            out.write_all(&digest??)
+        }))
     }
 
     fn set_format_version(&mut self, version: u32) {
@@ -458,17 +464,11 @@ fn write_from(
     })
 }
 
-/// Writes the `bytes` that an iterator yields, until the host abandons the digest.
-fn write_steps(
-    steps: &Bound<'_, PyAny>,
-    out: &mut dyn Write,
-    group: Option<u64>,
-) -> io::Result<()> {
-    let failed = |error: PyErr| io::Error::other(report(steps.py(), group, &error));
-    for step in steps.try_iter().map_err(failed)? {
-        out.flush()?;
-        let bytes = step.and_then(|step| Ok(step.cast_into::<PyBytes>()?)).map_err(failed)?;
-        out.write_all(bytes.as_bytes())?;
+/// Raises OSError if this thread computes a digest that the host has abandoned.
+#[pyfunction]
+pub(crate) fn _check_digest_is_wanted() -> PyResult<()> {
+    if binding::is_digest_abandoned() {
+        return Err(PyOSError::new_err("`verify` does not need this digest any more"));
     }
     Ok(())
 }
@@ -485,6 +485,10 @@ fn in_python<'py>(
 /// Logs an exception from the state machine, and returns its message.
 fn report(py: Python<'_>, group: Option<u64>, error: &PyErr) -> String {
     let text = wrong_thread::describe(py, error);
+    // The host itself has caused this exception.
+    if binding::is_digest_abandoned() {
+        return text;
+    }
     let prefix = group.map(|group| format!("group {group}: ")).unwrap_or_default();
     let arguments = (error.clone_ref(py).into_value(py), prefix + "the state machine failed");
     let module = py.import("raftcore._host.state_machine");

@@ -36,7 +36,7 @@ use self::context::call_back;
 pub(crate) use self::group::{Group, Session};
 use self::guards::{check_may_wait, check_process};
 use self::holders::Holder;
-pub(crate) use self::machine::At;
+pub(crate) use self::machine::{_check_digest_is_wanted, At};
 pub(crate) use self::mailbox::_Mailbox;
 pub(crate) use self::opening::_Opening;
 use self::opening::Wanted;

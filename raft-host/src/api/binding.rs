@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use crate::api::group::Group;
 use crate::api::opening::NewGroup;
+pub use crate::engine::is_digest_abandoned;
 use crate::engine::{OperationKind, Reader};
 use crate::runtime::calls::Callback;
 pub use crate::runtime::calls::number_of;

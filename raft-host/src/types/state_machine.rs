@@ -155,8 +155,8 @@ pub trait StateMachine: Send {
     }
 
     /// For language bindings: returns a point-in-time copy that writes what `state_digest` would
-    /// return now. Another thread runs it, while commands are applied. The copy should call `flush`
-    /// often, which fails once the digest is not needed any more.
+    /// return now. Another thread runs it, while commands are applied. The copy should give up
+    /// once `binding::is_digest_abandoned`.
     #[doc(hidden)]
     fn freeze_digest(&self) -> Option<Frozen> {
         None

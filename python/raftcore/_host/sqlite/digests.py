@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import hashlib
 import sqlite3
-from collections.abc import Callable, Generator
+from collections.abc import Callable
 from contextlib import AbstractContextManager, closing
 from pathlib import Path
 
+from ..native import _check_digest_is_wanted
 from .connection import GuardedConnection
 
 _SCHEMA = "SELECT type, name, sql FROM sqlite_master ORDER BY type, name"
@@ -23,21 +24,20 @@ _Rows = Callable[[str], AbstractContextManager[sqlite3.Cursor]]
 
 def of(db: GuardedConnection) -> dict[str, str]:
     """Return a hash of the schema, and one of each table's rows."""
-    digests: dict[str, str] = {}
-    for _ in _hash_rows(db._rows, _queries(db), digests):
-        pass
-    return digests
+    return _hash_rows(db._rows, _queries(db))
 
 
-def freeze(db: GuardedConnection, encode: Callable[[object], bytes]) -> Generator[bytes]:
-    """Compute `encode(of(db))` in steps. The first step must directly follow a commit, and fixes
-    the state. The others may run on another thread. All but the last one yield no bytes."""
+def freeze(db: GuardedConnection) -> Callable[[], dict[str, str]]:
+    """Return a function that another thread calls later, for what `of` would return now. Call this
+    directly after a commit."""
     queries = _queries(db)
-    digests: dict[str, str] = {}
-    with closing(_open_reader(db._path)) as reader:
-        yield b""
-        yield from _hash_rows(lambda query: closing(reader.execute(query)), queries, digests)
-    yield encode(digests)
+    reader = _open_reader(db._path)
+
+    def compute() -> dict[str, str]:
+        with closing(reader):
+            return _hash_rows(lambda query: closing(reader.execute(query)), queries)
+
+    return compute
 
 
 class ReaderCheck:
@@ -96,12 +96,13 @@ def _queries(db: GuardedConnection) -> dict[str, str]:
     return queries
 
 
-def _hash_rows(select: _Rows, queries: dict[str, str], digests: dict[str, str]) -> Generator[bytes]:
-    """Fill `digests`, with one step for each row."""
+def _hash_rows(select: _Rows, queries: dict[str, str]) -> dict[str, str]:
+    digests: dict[str, str] = {}
     for name, query in sorted(queries.items()):
         digest = hashlib.sha256()
         with select(query) as rows:
             for row in rows:
+                _check_digest_is_wanted()
                 digest.update(repr(row).encode())
-                yield b""
         digests[name] = digest.hexdigest()[:32]
+    return digests

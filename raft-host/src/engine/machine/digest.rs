@@ -1,5 +1,6 @@
 //! The digest of a state machine's state: the first 128 bits of a SHA-256 hash.
 
+use std::cell::RefCell;
 use std::io::{self, Write};
 use std::sync::Weak;
 
@@ -10,16 +11,21 @@ use crate::engine::failure::{Failure, guarded};
 use crate::types::codec::Take;
 use crate::types::state_machine::StateMachine;
 
+thread_local! {
+    /// The `interest` of the order that this thread works on.
+    static INTEREST: RefCell<Option<Weak<()>>> = const { RefCell::new(None) };
+}
+
+/// Whether this thread computes a digest that a close or a restore has made needless.
+#[must_use]
+pub fn is_digest_abandoned() -> bool {
+    INTEREST.with_borrow(|interest| interest.as_ref().is_some_and(|it| it.strong_count() == 0))
+}
+
 /// Tells a job which digest it computes, and whether that is still wanted.
 pub(crate) struct Order {
     pub(crate) entry: u64,
     pub(crate) interest: Weak<()>,
-}
-
-impl Order {
-    pub(crate) fn is_abandoned(&self) -> bool {
-        self.interest.strong_count() == 0
-    }
 }
 
 /// The result of an [`Order`]. A failure does not stop the member, because the computation does not
@@ -30,19 +36,18 @@ pub(crate) struct Digested {
 }
 
 /// Fails once the order is abandoned, so that a close or a restore need not wait for the rest.
-struct Hasher<'a>(Box<dyn Context>, &'a Order);
+struct Hasher<'a>(Box<dyn Context>, &'a Weak<()>);
 
 impl Write for Hasher<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.flush()?;
+        if self.1.strong_count() == 0 {
+            return Err(io::Error::other("`verify` does not need this digest any more"));
+        }
         self.0.update(bytes);
         Ok(bytes.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        if self.1.is_abandoned() {
-            return Err(io::Error::other("`verify` does not need this digest any more"));
-        }
         Ok(())
     }
 }
@@ -63,9 +68,12 @@ pub(crate) fn of(
 ) -> Box<Digested> {
     let hash = || -> io::Result<u128> {
         let suite = TLS13_AES_128_GCM_SHA256.tls13().ok_or(io::ErrorKind::Unsupported)?;
-        let mut hasher = Hasher(suite.common.hash_provider.start(), order);
+        let mut hasher = Hasher(suite.common.hash_provider.start(), &order.interest);
         write(&mut hasher)?;
         Ok(Take(hasher.0.finish().as_ref()).u128().unwrap_or_default())
     };
-    Box::new(Digested { entry: order.entry, value: guarded(hash).and_then(|made| Ok(made?)) })
+    INTEREST.set(Some(order.interest.clone()));
+    let value = guarded(hash).and_then(|made| Ok(made?));
+    INTEREST.set(None);
+    Box::new(Digested { entry: order.entry, value })
 }

@@ -81,7 +81,7 @@ mod tests {
             digests.start()
         };
         let orders: Vec<Order> = (0..100).filter_map(&mut request).collect();
-        assert_eq!(orders.iter().filter(|it| !it.is_abandoned()).count(), MAX_PENDING);
+        assert_eq!(orders.iter().filter(|it| it.interest.strong_count() > 0).count(), MAX_PENDING);
         assert_eq!(digests.get(99), Some(Digest { entry: 99, commands: 0, value: None }));
     }
 }
