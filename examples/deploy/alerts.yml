@@ -90,7 +90,8 @@ groups:
           summary: "A member of group {{ $labels.group }} has lost its disk: add it again"
 
       # Needs the option verify_interval. During a rolling upgrade, two programs may save different
-      # bytes for equal states. So keep `for` above the time of an upgrade and one more interval.
+      # bytes for equal states. So keep `for` above the time of an upgrade and of the pause between
+      # two checks.
       - alert: RaftcoreMembersDiffer
         expr: max by (job, group) (max_over_time(raftcore_host_differing_members[5m])) > 0
         for: 1h

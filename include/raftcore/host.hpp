@@ -127,7 +127,7 @@ public:
         raw.max_request_bytes = options.max_request_bytes;
         raw.persist_interval_ms = detail::milliseconds(options.persist_interval);
         const auto interval = options.verify_interval.count();
-        raw.verify_interval_ms = interval < 0 ? 1 : static_cast<uint64_t>(interval);
+        raw.verify_interval_ms = interval < 0 ? 0 : static_cast<uint64_t>(interval);
         raw.balance_leaders = options.balance_leaders ? 1U : 0U;
         raw.disable_control = options.control ? 0U : 1U;
         raw.single_thread = options.single_thread ? 1U : 0U;

@@ -137,8 +137,9 @@ impl Checked {
     }
 
     fn forget_departed(&mut self, status: &Status) {
-        // The last member differs from nobody.
-        let members = if status.members.len() > 1 { &status.members[..] } else { &[] };
+        // The last member differs from nobody, and a stopped or removed one cannot check again.
+        let has_others = status.members.len() > 1 && status.stopped.is_none();
+        let members = if has_others { &status.members[..] } else { &[] };
         self.differing.retain(|host| members.iter().any(|member| member.host == *host));
     }
 
@@ -149,6 +150,9 @@ impl Checked {
         let voters = || status.members.iter().filter(|member| member.is_voter);
         if voters().filter(|voter| is_equal(&voter.host)).count() * 2 > voters().count() {
             self.differing.retain(|host| !is_equal(host));
+        } else if !found.silent.is_empty() && !self.differing.is_empty() {
+            // The known difference may now be a tie, which names healthy hosts too.
+            return None;
         }
         let known = self.differing.len();
         self.differing.extend(&found.differing);

@@ -134,6 +134,22 @@ fn a_named_host_that_answers_alone_stays_named() {
 }
 
 #[test]
+fn a_tie_beside_a_silent_member_is_reported_only_if_no_difference_is_known() {
+    let mut it = Fixture::new(3);
+    it.check(&[3], &[]);
+    assert_eq!((it.check(&[1, 3], &[2]), it.metric()), (None, 1));
+    assert_eq!(Fixture::new(3).check(&[1, 3], &[2]), Some(vec![1, 3]));
+}
+
+#[test]
+fn a_removed_member_counts_no_difference() {
+    let mut it = Fixture::new(3);
+    it.check(&[1], &[]);
+    (it.status.is_ready, it.status.stopped) = (false, Some("removed".to_owned()));
+    assert_eq!((it.wait(), it.metric()), (None, 0));
+}
+
+#[test]
 fn a_named_host_that_leaves_ends_the_difference() {
     for (members, named) in [(3, &[3][..]), (2, &[1, 2])] {
         let mut it = Fixture::new(members);
@@ -147,7 +163,7 @@ fn a_named_host_that_leaves_ends_the_difference() {
 fn a_lasting_difference_warns_every_ten_minutes_and_of_each_further_host() {
     let mut it = Fixture::new(5);
     assert_eq!((0..121).filter_map(|_| it.check(&[5], &[])).count(), 3);
-    assert_eq!(it.check(&[4, 5], &[3]), Some(vec![4, 5]));
+    assert_eq!(it.check(&[4, 5], &[]), Some(vec![4, 5]));
 }
 
 #[test]
