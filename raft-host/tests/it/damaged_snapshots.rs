@@ -65,6 +65,25 @@ fn verify_call_on_one_member_makes_another_replace_its_damaged_snapshot() {
     assert!(engines.warnings(2).contains(WARNING) && is_intact(&engines, 2));
 }
 
+#[test]
+fn frequent_verify_calls_read_a_large_snapshot_only_at_a_limited_rate() {
+    let mut engines = Engines::founded(1);
+    (0..3).for_each(|_| engines.write(1, &"a".repeat(3 << 20)));
+    let call = engines.operate(1, OperationKind::Snapshot);
+    engines.wait(call).unwrap();
+    let finds_damage = |engines: &mut Engines| {
+        let call = engines.operate(1, OperationKind::Verify);
+        engines.wait(call).unwrap();
+        engines.run(ELECTION_TIMEOUT);
+        engines.warnings(1).contains(WARNING)
+    };
+    assert!(!finds_damage(&mut engines));
+    let disk = &engines.disks[&1];
+    let name = disk.list().unwrap().into_iter().find(|name| name.ends_with(".snapshot")).unwrap();
+    disk.flip_bit(&name, 1_200_000, 0);
+    assert_eq!([finds_damage(&mut engines), finds_damage(&mut engines)], [false, true]);
+}
+
 /// A backup writer that corrupts the end of the folder's snapshots on its first write.
 struct SnapshotCorruptor(Option<std::path::PathBuf>);
 

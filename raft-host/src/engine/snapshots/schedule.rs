@@ -11,6 +11,10 @@ use crate::types::options::Options;
 /// The log's overhead per entry, in bytes.
 pub(crate) const ENTRY_BYTES: u64 = 32;
 
+/// The average rate at which calls of `verify` read the stored snapshot. Automatic checks can be
+/// frequent, and a large state can have a cheap digest.
+const CHECKED_BYTES_PER_SECOND: u64 = 4 << 20;
+
 /// The verification state of the stored snapshot file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 enum Condition {
@@ -42,6 +46,8 @@ pub(crate) struct Schedule {
     /// The earliest time at which an unreadable snapshot may next be replaced by a new one. This
     /// limits the rate of replacements.
     replace_after: Duration,
+    /// The earliest time at which `verify` reads the stored snapshot again.
+    check_after: Duration,
     held: Vec<Hold>,
 }
 
@@ -118,6 +124,16 @@ impl Schedule {
             self.condition = Condition::InCheck;
         }
         begins
+    }
+
+    /// Whether `verify` should read the stored snapshot now. If so, the read counts as done.
+    pub(crate) fn may_check_for_verify(&mut self, now: Duration) -> bool {
+        let may = now >= self.check_after;
+        if may {
+            self.check_after =
+                now + Duration::from_secs(self.last_bytes / CHECKED_BYTES_PER_SECOND);
+        }
+        may
     }
 
     pub(crate) const fn on_intact(&mut self) {

@@ -64,7 +64,9 @@ impl Running {
             self.warn(context, format!("the digest of the state could not be computed: {failure}"));
         }
         // Verify the stored snapshot too, because a restart would load the state from it.
-        self.check_snapshot(context);
+        if self.snapshots.may_check_for_verify(context.now()) {
+            self.check_snapshot(context);
+        }
     }
 
     /// If the state machine has failed on a command, stores a `Failed` record for that command on
