@@ -13,8 +13,8 @@ class Statements(Database):
     migrations = ("PRAGMA raftcore_rules = 2; CREATE TABLE stock (item TEXT UNIQUE, count INT);",)
     # These errors depend on a member's functions, extensions or version of Python.
     may_differ = re.compile(
-        "no such (function|collation|module)|unknown function|arguments to function|user-defined"
-        "|tokenizer|vtable constructor|unrecognized option|no query solution|named parameter"
+        "(no such|unknown) (function|collation|module|tokenizer)|arguments to function|user-defined"
+        "|(tokenizer|vtable) constructor|unrecognized option|no query solution|named parameter"
     )
 
     def apply(self, command: list[tuple[str, Any]], at: raftcore.At) -> list[list[Any]]:

@@ -24,6 +24,7 @@ def kind(monkeypatch):
         ("SELECT 'tea", []),
         ("SELECT * FROM modules", []),
         ("SELECT function FROM stock", []),
+        ("SELECT tokenizer FROM stock", []),
         ("SELECT 1 FROM stock WHERE max(count)", []),
         ("SELECT 1; SELECT 2", []),
         ("INSERT INTO stock VALUES (1)", []),
