@@ -1,6 +1,7 @@
 """Tests how `raftcore.sqlite` computes its digest, and when it verifies by itself."""
 
 import math
+import random
 import threading
 from contextlib import ExitStack, contextmanager
 
@@ -107,6 +108,16 @@ def test_a_database_that_a_reader_could_misread_computes_its_own_digest(tmp_path
         assert group.verify().silent == ()
         assert group.read(kind._raftcore_freeze_digest) is None
         assert not group.read(kind._raftcore_verifies_by_default)
+
+
+def test_the_commit_of_a_check_lets_a_full_text_index_merge(tmp_path):
+    schema = "CREATE VIRTUAL TABLE u USING fts4(a); INSERT INTO u (u) VALUES ('automerge=2');"
+    chance = random.Random(1)
+    with started(tmp_path, with_scripts(schema)) as group:
+        for _ in range(40):
+            text = " ".join(f"w{chance.randrange(9000)}" for _ in range(5000))
+            group.propose(sql(f"INSERT INTO u VALUES ('{text}')"))
+            assert group.verify().silent == ()
 
 
 def test_a_command_that_adds_a_virtual_column_ends_the_use_of_readers(tmp_path):

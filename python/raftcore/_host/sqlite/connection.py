@@ -186,7 +186,8 @@ class GuardedConnection(CursorOwner):
         """Commit, and open the next transaction. Without a mark, a restart discards the file."""
         with self._change(0):
             self._query("REPLACE INTO raft_mark VALUES (1, ?)", mark)
-        self._run("COMMIT")
+        # An FTS4 table with `automerge` can write during the commit.
+        self._run("PRAGMA query_only = OFF", "COMMIT")
         self._begin(has_foreign_keys=has_foreign_keys)
 
     def _abandon(self) -> None:
