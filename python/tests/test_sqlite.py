@@ -54,13 +54,15 @@ REJECTED = {
     sql("CREATE TABLE u (n DEFAULT (1 + random()))"): "pass `at.time`",
     sql("CREATE TABLE u (n REFERENCES t DEFERRABLE INITIALLY DEFERRED)"): "remove INITIALLY",
     sql("CREATE TABLE u (n UNIQUE ON CONFLICT ROLLBACK)"): "remove CONFLICT ROLLBACK",
-    sql("SELECT json('{')"): "malformed JSON",
     sql("INSERT OR FAIL INTO t (n) VALUES (5), (-1)"): "CHECK constraint failed",
     sql("INSERT INTO child VALUES (99)"): "FOREIGN KEY constraint failed",
-    sql("INSERT INTO t (id) VALUES ('text')"): "datatype mismatch",
-    "db.execute('INSERT INTO t (n) VALUES (?)', (2**63,))": "too large",
     "db.execute('DROP TABLE child'); raise raft.Rejected('no')": "no",
     REJECTS_WITH_OPEN_CURSOR: "no",
+}
+BAD_VALUES = {
+    sql("SELECT json('{')"): "malformed JSON",
+    sql("INSERT INTO t (id) VALUES ('text')"): "datatype mismatch",
+    "db.execute('INSERT INTO t (n) VALUES (?)', (2**63,))": "too large",
 }
 
 
@@ -72,6 +74,15 @@ def test_a_rejected_command_changes_nothing_and_commits_nothing(group, tmp_path)
         assert group.read(Scripted.state_digest) == before, command
         assert committed(tmp_path / "db", "SELECT n FROM t") == [(1,)], command
     group.snapshot()
+    assert committed(tmp_path / "db", "SELECT n FROM t") == [(1,), (2,)]
+
+
+@pytest.mark.parametrize(("command", "reason"), BAD_VALUES.items())
+def test_a_bad_value_changes_nothing_and_commits_earlier_commands(group, tmp_path, command, reason):
+    before = group.read(Scripted.state_digest)
+    with pytest.raises(raft.Rejected, match=reason):
+        group.propose(sql("INSERT INTO t (n) VALUES (3)") + "\n" + command)
+    assert group.read(Scripted.state_digest) == before
     assert committed(tmp_path / "db", "SELECT n FROM t") == [(1,), (2,)]
 
 
