@@ -47,6 +47,7 @@ FOR_READERS = {
     "plain": Scripted,
     "full text": extended("CREATE VIRTUAL TABLE u USING fts5(a); INSERT INTO u VALUES ('x');"),
     "stored": extended("CREATE TABLE u (a, b AS (twice(a)) STORED); INSERT INTO u VALUES (1);"),
+    "no rowid": extended("CREATE TABLE u (a COLLATE nocase PRIMARY KEY, b UNIQUE) WITHOUT ROWID;"),
     "collation": extended("CREATE TABLE u (a COLLATE reverse UNIQUE); INSERT INTO u VALUES ('x');"),
 }
 NOT_FOR_READERS = {
@@ -108,6 +109,14 @@ def test_a_database_that_a_reader_could_misread_computes_its_own_digest(tmp_path
         assert group.verify().silent == ()
         assert group.read(kind._raftcore_freeze_digest) is None
         assert not group.read(kind._raftcore_verifies_by_default)
+
+
+def test_a_database_without_checks_opens_no_reader(tmp_path, monkeypatch):
+    monkeypatch.setattr(digests, "_open_reader", lambda *arguments: opened.append(arguments))
+    opened = []
+    with started(tmp_path) as group:
+        assert group.read(Scripted._raftcore_verifies_by_default)
+    assert not opened
 
 
 def test_the_commit_of_a_check_lets_a_full_text_index_merge(tmp_path):

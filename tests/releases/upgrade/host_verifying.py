@@ -78,9 +78,11 @@ def serve(id: int, addresses: list[str]) -> None:
                     print(found.differing, found.silent, flush=True)
                 case ["add", other]:
                     group.add_member(int(other), everybody[int(other)])
-                    print(group.wait_until_voter(int(other)), flush=True)
+                    group.wait_until_voter(int(other))
+                    print("added", flush=True)
                 case ["remove", other]:
-                    print(group.remove_member(int(other)), flush=True)
+                    group.remove_member(int(other))
+                    print("removed", flush=True)
 
 
 class Group:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import sqlite3
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import AbstractContextManager, closing
 from pathlib import Path
 
@@ -18,6 +18,8 @@ _SCHEMA = "SELECT type, name, sql FROM sqlite_master ORDER BY type, name"
 # A virtual table has no root page. It keeps its rows in ordinary tables.
 _TABLES = "SELECT name FROM sqlite_master WHERE type = 'table' AND rootpage > 0"
 _VIRTUAL_COLUMNS = "SELECT name FROM pragma_table_xinfo(?) WHERE hidden = 2"
+_OWN_COLLATIONS = """SELECT coll FROM pragma_index_list(?) AS list, pragma_index_xinfo(list.name)
+    WHERE upper(coll) NOT IN ('BINARY', 'NOCASE', 'RTRIM')"""
 
 _Rows = Callable[[str], AbstractContextManager[sqlite3.Cursor]]
 
@@ -31,7 +33,7 @@ def freeze(db: GuardedConnection) -> Callable[[], dict[str, str]]:
     """Return a function that another thread calls later, for what `of` would return now. Call this
     directly after a commit."""
     queries = _queries(db)
-    reader = _open_reader(db._path)
+    reader = _open_reader(db._path, queries.values())
 
     def compute() -> dict[str, str]:
         with closing(reader):
@@ -42,47 +44,43 @@ def freeze(db: GuardedConnection) -> Callable[[], dict[str, str]]:
 
 class ReaderCheck:
     """Finds out whether a reader gets the same rows as the database's own connection. A reader
-    lacks the program's functions and collations."""
+    lacks the program's functions and collations.
+
+    This opens no reader, because SQLite would keep its file descriptor while the database is open.
+    """
 
     def __init__(self) -> None:
         self._schema_version: int | None = None
         self._passes = False
 
     def passes(self, db: GuardedConnection) -> bool:
-        """Call this directly after a commit. It is quick unless the schema has changed."""
+        """This is quick unless the schema has changed."""
         [(version,)] = db._query("PRAGMA schema_version")
         if version != self._schema_version:
-            self._passes = _reads_alike(db)
+            self._passes = not any(_needs_program(db, table) for table in _queries(db))
             self._schema_version = version
         return self._passes
 
 
-def _reads_alike(db: GuardedConnection) -> bool:
-    with closing(_open_reader(db._path)) as reader:
-        try:
-            return all(
-                not reader.execute(_VIRTUAL_COLUMNS, (name,)).fetchall()
-                and _has_same_plan(db, reader, query)
-                for name, query in _queries(db).items()
-            )
-        except sqlite3.OperationalError:
-            return False
+def _needs_program(db: GuardedConnection, table: str) -> bool:
+    if db._query(_VIRTUAL_COLUMNS, table):
+        return True
+    # Only a table WITHOUT ROWID is an index itself. In spite of NOT INDEXED, it is read through any
+    # index that covers it. Without that index's collation, a reader fails or gets another order.
+    is_index = db._query("SELECT 1 FROM pragma_index_xinfo(?)", table)
+    return bool(is_index and db._query(_OWN_COLLATIONS, table))
 
 
-def _has_same_plan(db: GuardedConnection, reader: sqlite3.Connection, query: str) -> bool:
-    """A table WITHOUT ROWID is read through any index that covers it, in spite of NOT INDEXED. So
-    a reader that lacks a collation fails, or gets the rows in another order."""
-    explain = f"EXPLAIN QUERY PLAN {query}"
-    return reader.execute(explain).fetchall() == db._query(explain)
-
-
-def _open_reader(path: Path | str) -> sqlite3.Connection:
-    """Open a connection whose read transaction keeps seeing the last commit."""
+def _open_reader(path: Path | str, queries: Iterable[str]) -> sqlite3.Connection:
+    """Open a connection whose read transaction keeps seeing the last commit. Raises if it cannot
+    prepare one of the queries."""
     reader = sqlite3.connect(path, check_same_thread=False)
     try:
         reader.text_factory = bytearray
         reader.execute("BEGIN")
         reader.execute("SELECT count(*) FROM raft_mark").fetchall()
+        for query in queries:
+            reader.execute(f"EXPLAIN QUERY PLAN {query}").fetchall()
     except BaseException:
         reader.close()
         raise
