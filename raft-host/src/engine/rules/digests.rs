@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use crate::engine::formats::report::Digest;
 use crate::engine::machine::digest::Order;
+use crate::engine::state::State;
 
-/// How many state digests a member keeps for `verify` calls.
+/// How many state digests a member keeps for `verify` calls. As many can be pending. Each of those
+/// holds a copy of the state, so further calls get no digest.
 const KEPT_DIGESTS: usize = 16;
-/// How many digests can be pending. Each holds a copy of the state, so further calls get none.
-const MAX_PENDING: usize = 64;
 
 #[derive(Default)]
 pub(crate) struct Digests {
@@ -18,11 +18,15 @@ pub(crate) struct Digests {
     made: Vec<(u64, Digest)>,
 }
 
+/// The digest of one state. Calls share it while no command or upgrade lies between their entries,
+/// as when all members check after a start.
 struct Pending {
-    /// The nonces of the `verify` calls in the entry.
-    nonces: Vec<u64>,
-    /// The entry and its count of commands, without a value yet.
-    digest: Digest,
+    /// The first of those entries.
+    entry: u64,
+    commands: u64,
+    machine_version: u32,
+    /// The nonce and the entry of each call.
+    calls: Vec<(u64, u64)>,
     /// `Some` once a job computes the digest. The job gives up when this is dropped.
     interest: Option<Arc<()>>,
 }
@@ -34,14 +38,27 @@ impl Digests {
 
     /// The index of the entry whose digest for this call is pending.
     pub(crate) fn pending_entry(&self, nonce: u64) -> Option<u64> {
-        self.pending.iter().find(|it| it.nonces.contains(&nonce)).map(|it| it.digest.entry)
+        let mut calls = self.pending.iter().flat_map(|it| &it.calls);
+        calls.find(|(known, _)| *known == nonce).map(|(_, entry)| *entry)
     }
 
     /// Called when applying has stopped at an entry with `verify` calls.
-    pub(crate) fn request(&mut self, nonces: Vec<u64>, entry: u64, commands: u64) {
-        let digest = Digest { entry, commands, value: None };
-        self.pending.push(Pending { nonces, digest, interest: None });
-        if self.pending.len() > MAX_PENDING {
+    pub(crate) fn request(&mut self, nonces: &[u64], entry: u64, state: &State) {
+        let State { commands, machine_version, .. } = *state;
+        let calls: Vec<_> = nonces.iter().map(|nonce| (*nonce, entry)).collect();
+        match self.pending.last_mut() {
+            Some(last) if (last.commands, last.machine_version) == (commands, machine_version) => {
+                last.calls.extend(calls);
+            }
+            _ => self.pending.push(Pending {
+                entry,
+                commands,
+                machine_version,
+                calls,
+                interest: None,
+            }),
+        }
+        if self.pending.len() > KEPT_DIGESTS {
             self.on_made(entry, None);
         }
     }
@@ -50,16 +67,16 @@ impl Digests {
     pub(crate) fn start(&mut self) -> Option<Order> {
         let pending = self.pending.last_mut().filter(|it| it.interest.is_none())?;
         let interest = Arc::downgrade(pending.interest.insert(Arc::new(())));
-        Some(Order { entry: pending.digest.entry, interest })
+        Some(Order { entry: pending.entry, interest })
     }
 
     /// Stores a job's result. Returns `false` if the digest was abandoned.
     pub(crate) fn on_made(&mut self, entry: u64, value: Option<u128>) -> bool {
-        let mut found = self.pending.extract_if(.., |it| it.digest.entry == entry);
-        let Some(Pending { nonces, digest, .. }) = found.next() else { return false };
-        for nonce in nonces {
+        let mut found = self.pending.extract_if(.., |it| it.entry == entry);
+        let Some(Pending { calls, commands, .. }) = found.next() else { return false };
+        for (nonce, entry) in calls {
             self.made.truncate(KEPT_DIGESTS - 1);
-            self.made.insert(0, (nonce, Digest { value, ..digest }));
+            self.made.insert(0, (nonce, Digest { entry, commands, value }));
         }
         true
     }
@@ -77,11 +94,29 @@ mod tests {
     fn a_call_beyond_the_limit_of_pending_digests_gets_none_at_once() {
         let mut digests = Digests::default();
         let mut request = |entry| {
-            digests.request(vec![entry], entry, 0);
+            digests.request(&[entry], entry, &State { commands: entry, ..State::default() });
             digests.start()
         };
         let orders: Vec<Order> = (0..100).filter_map(&mut request).collect();
-        assert_eq!(orders.iter().filter(|it| it.interest.strong_count() > 0).count(), MAX_PENDING);
-        assert_eq!(digests.get(99), Some(Digest { entry: 99, commands: 0, value: None }));
+        assert_eq!(orders.iter().filter(|it| it.interest.strong_count() > 0).count(), KEPT_DIGESTS);
+        assert_eq!(digests.get(99), Some(Digest { entry: 99, commands: 99, value: None }));
+    }
+
+    #[test]
+    fn calls_share_a_pending_digest_until_a_command_or_an_upgrade() {
+        let mut digests = Digests::default();
+        let states = [(5, 1), (5, 1), (5, 2), (6, 2)];
+        let needs_job = (1..).zip(states).map(|(entry, (commands, machine_version))| {
+            digests.request(
+                &[entry],
+                entry,
+                &State { commands, machine_version, ..State::default() },
+            );
+            digests.start().is_some()
+        });
+        assert_eq!(needs_job.collect::<Vec<_>>(), [true, false, true, true]);
+        assert_eq!(digests.pending_entry(2), Some(2));
+        digests.on_made(1, Some(7));
+        assert_eq!(digests.get(2), Some(Digest { entry: 2, commands: 5, value: Some(7) }));
     }
 }

@@ -74,7 +74,7 @@ impl Running {
         let applied = self.applied_index().0;
         let commands = self.applied.state.commands;
         if !to_digest.is_empty() {
-            self.digests.request(to_digest, applied, commands);
+            self.digests.request(&to_digest, applied, &self.applied.state);
         }
         if self.applied.state.machine_version != version {
             context.publish(self.status(context));
