@@ -68,7 +68,7 @@ fn verify_call_on_one_member_makes_another_replace_its_damaged_snapshot() {
 #[test]
 fn frequent_verify_calls_read_a_large_snapshot_only_at_a_limited_rate() {
     let mut engines = Engines::founded(1);
-    (0..3).for_each(|_| engines.write(1, &"a".repeat(3 << 20)));
+    (0..3).for_each(|_| engines.write(1, &"a".repeat(2 << 20)));
     let call = engines.operate(1, OperationKind::Snapshot);
     engines.wait(call).unwrap();
     let finds_damage = |engines: &mut Engines| {

@@ -74,8 +74,8 @@ impl Digests {
     pub(crate) fn on_made(&mut self, entry: u64, value: Option<u128>) -> bool {
         let mut found = self.pending.extract_if(.., |it| it.entry == entry);
         let Some(Pending { calls, commands, .. }) = found.next() else { return false };
+        self.made.truncate(KEPT_DIGESTS - 1);
         for (nonce, entry) in calls {
-            self.made.truncate(KEPT_DIGESTS - 1);
             self.made.insert(0, (nonce, Digest { entry, commands, value }));
         }
         true
@@ -100,6 +100,14 @@ mod tests {
         let orders: Vec<Order> = (0..100).filter_map(&mut request).collect();
         assert_eq!(orders.iter().filter(|it| it.interest.strong_count() > 0).count(), KEPT_DIGESTS);
         assert_eq!(digests.get(99), Some(Digest { entry: 99, commands: 99, value: None }));
+    }
+
+    #[test]
+    fn any_number_of_calls_can_share_a_digest() {
+        let mut digests = Digests::default();
+        (1..=48).for_each(|entry| digests.request(&[entry], entry, &State::default()));
+        digests.on_made(1, Some(7));
+        assert!((1..=48).all(|nonce| digests.get(nonce).is_some()));
     }
 
     #[test]

@@ -130,8 +130,8 @@ impl Schedule {
     pub(crate) fn may_check_for_verify(&mut self, now: Duration) -> bool {
         let may = now >= self.check_after;
         if may {
-            self.check_after =
-                now + Duration::from_secs(self.last_bytes / CHECKED_BYTES_PER_SECOND);
+            let seconds = self.last_bytes as f64 / CHECKED_BYTES_PER_SECOND as f64;
+            self.check_after = now + Duration::from_secs_f64(seconds);
         }
         may
     }

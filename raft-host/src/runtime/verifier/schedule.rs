@@ -148,18 +148,20 @@ impl Checked {
         let is_equal = |host: &u64| !found.differing.contains(host) && !found.silent.contains(host);
         // While the others are silent, the named hosts may be equal only to each other.
         let voters = || status.members.iter().filter(|member| member.is_voter);
-        if voters().filter(|voter| is_equal(&voter.host)).count() * 2 > voters().count() {
+        let has_majority = voters().filter(|it| is_equal(&it.host)).count() * 2 > voters().count();
+        if has_majority {
             self.differing.retain(|host| !is_equal(host));
-        } else if !found.silent.is_empty() && !self.differing.is_empty() {
-            // The known difference may now be a tie, which names healthy hosts too.
-            return None;
         }
         let known = self.differing.len();
-        self.differing.extend(&found.differing);
+        // A silent member can turn a known difference into a tie, which names healthy hosts too.
+        let is_known = found.differing.iter().any(|host| self.differing.contains(host));
+        if has_majority || found.silent.is_empty() || !is_known {
+            self.differing.extend(&found.differing);
+        }
         let is_news = self.differing.len() > known || now >= self.warn_after;
         (is_news && !found.differing.is_empty()).then(|| {
             self.warn_after = now + REPEAT_WARNING_AFTER;
-            found.differing.clone()
+            found.differing.iter().copied().filter(|host| self.differing.contains(host)).collect()
         })
     }
 }

@@ -134,11 +134,13 @@ fn a_named_host_that_answers_alone_stays_named() {
 }
 
 #[test]
-fn a_tie_beside_a_silent_member_is_reported_only_if_no_difference_is_known() {
+fn a_tie_beside_a_silent_member_names_no_further_host_for_a_known_difference() {
     let mut it = Fixture::new(3);
     it.check(&[3], &[]);
     assert_eq!((it.check(&[1, 3], &[2]), it.metric()), (None, 1));
-    assert_eq!(Fixture::new(3).check(&[1, 3], &[2]), Some(vec![1, 3]));
+    let repeated: Vec<_> = (0..60).filter_map(|_| it.check(&[1, 3], &[2])).collect();
+    assert_eq!(repeated, [[3]]);
+    assert_eq!((it.check(&[1, 2], &[3]), it.metric()), (Some(vec![1, 2]), 3));
 }
 
 #[test]
