@@ -14,8 +14,8 @@ const KEPT_DIGESTS: usize = 16;
 pub(crate) struct Digests {
     /// In the order of their entries. Applying pauses until the last one has been started.
     pending: Vec<Pending>,
-    /// The latest digests, each with the nonce of the `verify` call that requested it.
-    made: Vec<(u64, Digest)>,
+    /// The latest digests, each with the nonces of the `verify` calls that share it.
+    made: Vec<Vec<(u64, Digest)>>,
 }
 
 /// The digest of one state. Calls share it while no command or upgrade lies between their entries,
@@ -33,7 +33,7 @@ struct Pending {
 
 impl Digests {
     pub(crate) fn get(&self, nonce: u64) -> Option<Digest> {
-        self.made.iter().find(|(known, _)| *known == nonce).map(|(_, digest)| *digest)
+        self.made.iter().flatten().find(|(known, _)| *known == nonce).map(|(_, digest)| *digest)
     }
 
     /// The index of the entry whose digest for this call is pending.
@@ -75,9 +75,8 @@ impl Digests {
         let mut found = self.pending.extract_if(.., |it| it.entry == entry);
         let Some(Pending { calls, commands, .. }) = found.next() else { return false };
         self.made.truncate(KEPT_DIGESTS - 1);
-        for (nonce, entry) in calls {
-            self.made.insert(0, (nonce, Digest { entry, commands, value }));
-        }
+        let result = |(nonce, entry)| (nonce, Digest { entry, commands, value });
+        self.made.insert(0, calls.into_iter().map(result).collect());
         true
     }
 
@@ -107,7 +106,9 @@ mod tests {
         let mut digests = Digests::default();
         (1..=48).for_each(|entry| digests.request(&[entry], entry, &State::default()));
         digests.on_made(1, Some(7));
-        assert!((1..=48).all(|nonce| digests.get(nonce).is_some()));
+        digests.request(&[49], 49, &State { commands: 1, ..State::default() });
+        digests.on_made(49, Some(8));
+        assert!((1..=49).all(|nonce| digests.get(nonce).is_some()));
     }
 
     #[test]
