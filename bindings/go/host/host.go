@@ -37,7 +37,8 @@ type Options struct {
 	// A host that is not listed needs Listen, may leave Members nil, and waits until a member adds
 	// it.
 	Members map[uint64]string
-	// Listen is the address to listen on. Default: this host's address in Members.
+	// Listen is the address to listen on, such as ":7100" for all interfaces. Default: this host's
+	// address in Members.
 	Listen string
 	// Address is the address at which other hosts reach this host. The default is the listen
 	// address. If the listen address is a wildcard, the default is this host's address in Members,

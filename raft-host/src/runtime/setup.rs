@@ -6,8 +6,9 @@
 //! is only a warning, because earlier releases accepted defects.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, TcpListener};
 
+use super::names::lookup;
 use super::tls::Identity;
 use crate::engine::check_host_id;
 use crate::types::address::{Address, check_network, parse_peer};
@@ -16,7 +17,7 @@ use crate::types::options::Options;
 
 /// Validated options, and the results of resolving and loading them.
 pub(crate) struct Setup {
-    /// The options, with their addresses trimmed.
+    /// The options, with their addresses trimmed, and with `address` if the certificate needs it.
     pub(super) options: Options,
     /// The resolved listen addresses. The list is not empty.
     pub(super) listen: Vec<SocketAddr>,
@@ -41,6 +42,11 @@ impl Setup {
             return Err(Error::misuse(defects.swap_remove(0)));
         }
         defects.extend(loopback_warning);
+        match identity.as_ref().map(|identity| certified_address(&options, &listen, identity)) {
+            Some(Ok(Some(address))) => options.address = Some(address),
+            Some(Err(warning)) => defects.push(warning),
+            _ => {}
+        }
         defects.extend(identity.as_ref().and_then(Identity::revocation_warning));
         Ok(Self { options, listen, identity, warnings: defects })
     }
@@ -88,9 +94,13 @@ fn resolve_listen(options: &Options) -> Result<(Vec<SocketAddr>, Option<String>)
         Some(_) => format!("the address \"{text}\" in `listen`: {cause}"),
         None => in_members(options.id, text, cause),
     };
-    let address = Address::parse(text).map_err(|cause| Error::misuse(about(&cause)))?;
-    let resolved = super::names::lookup(text).map_err(|cause| Error::stopped(about(&cause)))?;
     let is_allowed = options.is_network_allowed();
+    let complete = match text.strip_prefix(':').map(str::parse::<u16>) {
+        Some(Ok(port)) if options.listen.is_some() => all_interfaces(port, is_allowed),
+        _ => text.to_owned(),
+    };
+    let address = Address::parse(&complete).map_err(|cause| Error::misuse(about(&cause)))?;
+    let resolved = lookup(&complete).map_err(|cause| Error::stopped(about(&cause)))?;
     let check = |found: &SocketAddr| check_network(found.ip(), is_allowed);
     check(&resolved[0]).map_err(|cause| Error::misuse(about(&cause)))?;
     let is_loopback_only = resolved.iter().all(|found| found.ip().to_canonical().is_loopback());
@@ -105,6 +115,42 @@ fn resolve_listen(options: &Options) -> Result<(Vec<SocketAddr>, Option<String>)
         )
     });
     Ok((resolved.into_iter().filter(|found| check(found).is_ok()).collect(), warning))
+}
+
+/// The address for a `listen` of only `:port`. As in Go, it serves both IPv6 and IPv4, if the
+/// system does that with one socket. Otherwise it serves IPv4.
+fn all_interfaces(port: u16, is_network_allowed: bool) -> String {
+    #[allow(deprecated, reason = "the option can be read after binding, but no longer set")]
+    let is_ipv6_only = || TcpListener::bind("[::]:0").and_then(|probe| probe.only_v6());
+    match is_network_allowed && matches!(is_ipv6_only(), Ok(false)) {
+        true => format!("[::]:{port}"),
+        false => format!("0.0.0.0:{port}"),
+    }
+}
+
+/// Returns the address to announce in place of a `listen` that this host's certificate does not
+/// cover. The error is a warning: the cluster may run, but cannot add this host at that `listen`.
+fn certified_address(
+    options: &Options,
+    listen: &[SocketAddr],
+    identity: &Identity,
+) -> Result<Option<String>, String> {
+    let is_announced = options.address.is_none() && !listen[0].ip().is_unspecified();
+    let own = options.members.get(&options.id).filter(|own| identity.covers(own));
+    // A certificate that covers neither address is a defect, which has its own message.
+    let (Some(text), Some(own)) = (&options.listen, own) else { return Ok(None) };
+    if !is_announced || identity.covers(text) {
+        return Ok(None);
+    }
+    if lookup(own).is_ok_and(|found| listen.iter().all(|address| found.contains(address))) {
+        return Ok(Some(own.clone()));
+    }
+    Err(format!(
+        "this host announces its `listen` address {text}, which its certificate does not cover, \
+         because {own} does not resolve to it. Hosts that dial it there refuse it, and `raftcore \
+         members keep` does not find it in its list: set `address` to a name in the certificate, \
+         at which other hosts reach this host"
+    ))
 }
 
 fn address_defects(options: &Options) -> Vec<String> {

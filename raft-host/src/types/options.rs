@@ -65,11 +65,13 @@ pub struct Options {
     /// The name of the cluster, 1 to 255 bytes. Hosts with different names refuse each other. The
     /// check is skipped if either host has no name. The name is not stored. Default none.
     pub cluster: Option<String>,
-    /// The address to listen on. If `None`, the host listens on its own address in `members`.
+    /// The address to listen on, or `:port` for all interfaces. If `None`, the host listens on its
+    /// own address in `members`.
     pub listen: Option<String>,
     /// The address at which other hosts reach this host. If `None`, the listen address is used. If
     /// the listen address is a wildcard (all interfaces), the host uses its address in `members`,
-    /// or the address that it was added with.
+    /// or the address that it was added with. With TLS it also uses its address in `members` if
+    /// that resolves to the listen address, and the certificate covers only the former.
     pub address: Option<String>,
     /// The timeout of a call. Default 10 s.
     pub timeout: Duration,

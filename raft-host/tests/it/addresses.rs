@@ -1,5 +1,6 @@
 //! Validation of addresses, in the options and in `add_member`.
 
+use std::net::{SocketAddr, TcpStream};
 use std::sync::atomic::Ordering;
 
 use raftcore_host::{Error, ErrorKind, Host};
@@ -50,6 +51,23 @@ fn an_error_for_the_hosts_own_invalid_address_names_the_option() {
     for (options, name) in [(listen, "`listen`"), (address, "`address`")] {
         assert_explains(&Host::open(cluster.path(1), &options).unwrap_err(), &[name, "no port"]);
     }
+}
+
+#[test]
+fn listen_with_only_a_port_means_all_interfaces() {
+    let mut cluster = Cluster::new(&[1, 2]);
+    let mut options = cluster.options(1);
+    options.listen = Some(cluster.addresses[&1].replace("127.0.0.1", ""));
+    let error = Host::open(cluster.path(1), &options).unwrap_err();
+    assert_explains(&error, &["`listen`", "allow_unencrypted_network"]);
+    options.allow_unencrypted_network = true;
+    cluster.start_with(1, &options);
+    let listener: SocketAddr = cluster.hosts[&1].0.address().parse().unwrap();
+    assert!(listener.ip().is_unspecified());
+    TcpStream::connect(&cluster.addresses[&1]).unwrap();
+    cluster.start(2);
+    let announced = || cluster.group(2).status().members.first().map(|it| it.address.clone());
+    wait_for("the address in `members`", || announced().as_ref() == cluster.addresses.get(&1));
 }
 
 #[test]

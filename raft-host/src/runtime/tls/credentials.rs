@@ -123,6 +123,10 @@ impl Credentials {
         Ok(Self { contents, client, server, expiry, chain, roots, client_verifier })
     }
 
+    pub(super) fn certificate(&self) -> &CertificateDer<'static> {
+        &self.chain[0]
+    }
+
     /// The warning for a revocation list in the authority's file.
     pub(super) fn revocation_warning(&self, files: &Tls) -> Option<String> {
         let cause = "the revocation list is ignored, so revoked certificates are still accepted: \
@@ -143,7 +147,7 @@ impl Credentials {
     }
 
     fn verify(&self, names: &[ServerName<'_>]) -> Result<(), rustls::Error> {
-        let own = &self.chain[0];
+        let own = self.certificate();
         let intermediates = &self.chain[1..];
         let now = UnixTime::now();
         let algorithms = self.client.crypto_provider().signature_verification_algorithms.all;

@@ -61,6 +61,12 @@ impl Identity {
         self.credentials.check(&self.files, &self.names).err()
     }
 
+    /// Whether this host's certificate is valid for the name or IP address in `address`.
+    pub(super) fn covers(&self, address: &str) -> bool {
+        let certificate = self.credentials.certificate();
+        name_in(address).is_ok_and(|name| verify_names(certificate, &[name]).is_ok())
+    }
+
     pub(super) fn revocation_warning(&self) -> Option<String> {
         self.credentials.revocation_warning(&self.files)
     }
