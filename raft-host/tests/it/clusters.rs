@@ -17,6 +17,7 @@ fn a_new_cluster_is_not_disturbed_when_old_hosts_dial_an_address_it_reuses() {
     [1, 2].into_iter().for_each(|host| old.start(host));
     new.wait_until_told(3, "another cluster");
     [1, 2].into_iter().for_each(|host| old.wait_until_told(host, "another cluster"));
+    old.wait_until_told(1, "may be the only copy");
     // Check that the new cluster's host 3 is connected to its own host 1, and not to the old
     // cluster's host 1. With host 2 stopped, the write gets a quorum only over that connection.
     new.stop(2);

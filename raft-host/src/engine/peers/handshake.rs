@@ -121,7 +121,8 @@ impl Refusal {
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         const OTHER_CLUSTER: &str = "Correct the addresses, or stop the host that does not belong \
-            here. To move a host into another cluster, move its folder aside and add it there";
+            here. Check first which cluster has your data: a host's folder may be the only copy. \
+            To move a host into another cluster, move its folder aside and add it there";
         match self {
             Self::Version(Version(other)) => write!(
                 f,

@@ -119,7 +119,8 @@ impl Running {
     fn on_invite(&self, sender: Endpoint, tag: GroupTag, member: MemberId, context: &mut Context) {
         let refusal = if tag != self.tag {
             let reason = format!(
-                "host {} is a member of another cluster's group {}. If the host created that \
+                "host {} is a member of another cluster's group {}. Check first which cluster has \
+                 your data: this host's folder may be the only copy. If the host created that \
                  group by mistake, move the host's data folder aside, and restart the host with a \
                  `members` option that does not list its own id",
                 context.host(),
