@@ -81,7 +81,12 @@ fn probes() -> [Command; 4] {
             "wait-safe-to-stop",
             "Wait until this host can stop without losing a quorum",
             "60",
-        ),
+        )
+        .arg(path(
+            "leave-if-unlisted",
+            "FILE",
+            "First remove this host, and discard its data, if the list of `members keep` lacks it",
+        )),
     ]
 }
 

@@ -74,6 +74,17 @@ impl Running {
         self.groups().iter().filter(|group| fits(group)).map(id_of).collect()
     }
 
+    /// The open groups of which this host is no longer a member, sorted.
+    pub(crate) fn left(&self) -> Vec<u64> {
+        items(&self.status["left_groups"]).iter().filter_map(Value::as_u64).collect()
+    }
+
+    /// The groups that the command applies to, without those that this host has left.
+    pub(crate) fn staying(&self) -> Vec<u64> {
+        let left = self.left();
+        self.ids_where(|group| left.binary_search(&id_of(group)).is_err())
+    }
+
     /// Sends a call to these groups in batches, and stops after the first batch with a failure.
     pub(crate) fn call(&self, work: &'static str, call: &Call, groups: &[u64]) -> Results {
         let is_heavy = matches!(call, Call::Snapshot | Call::Verify | Call::ReplaceMember(..));

@@ -15,7 +15,7 @@ use crate::contents::{self, Contents, Fingerprint};
 use crate::failure::{Failure, Result};
 use crate::files::{self, PRIVATE, Partial};
 use crate::folder::unreachable;
-use crate::output::{Output, all_named, cell, date, items, named, table};
+use crate::output::{Output, all_named, cell, date, named, table};
 use crate::running::Running;
 use crate::stopped::Stopped;
 use crate::target::Target;
@@ -278,8 +278,7 @@ impl Source {
 /// Removes from `groups` every group that this host has left. Such a group can be in the list
 /// because the application still has it open.
 fn skip_left(groups: &mut Vec<u64>, running: &Running) -> Result<()> {
-    let left: Vec<u64> =
-        items(&running.status["left_groups"]).iter().filter_map(Value::as_u64).collect();
+    let left = running.left();
     if left.is_empty() {
         return Ok(());
     }

@@ -5,11 +5,12 @@ use std::time::{Duration, Instant};
 use raftcore_host::control::Call;
 use serde_json::{Value, json};
 
+use super::keep::leave_if_unlisted;
 use super::status::state;
 use crate::arguments::Arguments;
 use crate::failure::{Failure, Result};
 use crate::output::{Output, items, named};
-use crate::running::Running;
+use crate::running::{Running, id_of};
 use crate::target::Target;
 use crate::terminal::Progress;
 
@@ -80,11 +81,26 @@ pub(crate) fn alive(arguments: &Arguments<'_>) -> Result<Output> {
 }
 
 pub(crate) fn wait_safe_to_stop(arguments: &Arguments<'_>) -> Result<Output> {
-    let running = Target::running(arguments)?;
-    let results =
-        running.call("waiting for the other members", &Call::WaitUntilSafeToStop, &running.ids()?);
+    let began = Instant::now();
+    let mut running = Target::running(arguments)?;
+    running.ids()?;
+    let mut just_left = Vec::new();
+    if let Some(list) = arguments.path("leave-if-unlisted") {
+        just_left = leave_if_unlisted(&mut running, arguments, list, began);
+        running.timeout = arguments.timeout().saturating_sub(began.elapsed()).max(POLL_INTERVAL);
+    }
+    // A group that the host has left is safe. Its program may have exited, so it is not asked.
+    let mut staying = running.staying();
+    staying.retain(|group| just_left.binary_search(group).is_err());
+    let mut results =
+        running.call("waiting for the other members", &Call::WaitUntilSafeToStop, &staying);
+    let left = running.ids_where(|group| staying.binary_search(&id_of(group)).is_err());
+    results.done.extend(left.into_iter().map(|group| (group, Value::Null)));
+    results.done.sort_by_key(|(group, _)| *group);
     let line = results.failed.is_empty().then(|| "The host can be stopped.".to_owned());
-    Ok(results.output(None).lines(line))
+    let has_left = (!just_left.is_empty())
+        .then(|| format!("This host is not listed, and has left {}.", named("group", &just_left)));
+    Ok(results.output(None).lines(has_left).lines(line))
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ mod channel;
 mod crashes;
 mod interruptions;
 mod keep;
+mod leaving;
 mod meaning;
 mod members;
 mod repairs;

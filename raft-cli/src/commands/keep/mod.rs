@@ -1,9 +1,11 @@
 //! The command `members keep`, which makes the members of the groups that a host leads follow a
 //! list. It looks at the list and at the host's status, makes at most one call, and looks again.
 
+mod leave;
 mod list;
 mod plan;
 mod report;
+mod status;
 #[cfg(test)]
 mod tests;
 
@@ -18,12 +20,14 @@ use serde_json::Value;
 use crate::arguments::Arguments;
 use crate::failure::{Failure, Result, for_tool};
 use crate::output::Output;
-use crate::running::{Running, id_of};
+use crate::running::Running;
 use crate::target::Target;
 use crate::terminal::tell;
+pub(crate) use leave::leave_if_unlisted;
 use list::List;
-use plan::{Cause, Change, Watch, number};
+use plan::{Cause, Change, Watch};
 use report::Warnings;
+use status::Group;
 
 /// The pause between two looks at rest. A look at many groups costs more, so it is made less often.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -85,7 +89,8 @@ impl Keeper {
             }
         };
         self.warn_about_host(&running);
-        let due = self.next_changes(running.groups(), list.as_ref(), Instant::now());
+        let groups = self.read_status(running.groups());
+        let due = self.next_changes(&groups, list.as_ref(), Instant::now());
         let Some((_, first)) = due.first() else {
             return PAUSE.max(PAUSE_PER_GROUP * running.groups().len() as u32);
         };
@@ -113,6 +118,12 @@ impl Keeper {
         before.filter(|before| Some(before) == self.last_list.as_ref())
     }
 
+    /// Returns no groups for a status that cannot be decoded, as if this host led none.
+    fn read_status(&mut self, groups: &[Value]) -> Vec<Group> {
+        let warn = |cause: &_| self.warnings.add(None, format!("nothing is changed: {cause}"));
+        status::parse(groups).inspect_err(warn).unwrap_or_default()
+    }
+
     fn warn_about_host(&mut self, running: &Running) {
         for group in &running.unopened {
             self.warnings.add(Some(*group), "not open on this host".to_owned());
@@ -130,7 +141,7 @@ impl Keeper {
     /// the one that has waited longest, so that a failing one holds up no other.
     fn next_changes(
         &mut self,
-        groups: &[Value],
+        groups: &[Group],
         list: Option<&List>,
         now: Instant,
     ) -> Vec<(u64, Change)> {
@@ -139,8 +150,8 @@ impl Keeper {
         }
         let mut before = std::mem::take(&mut self.led);
         let mut due = Vec::new();
-        for group in groups.iter().filter(|group| group["leader"] == group["host"]) {
-            let (id, term) = (id_of(group), number(group, "term"));
+        for group in groups.iter().filter(|group| group.leader == Some(group.host)) {
+            let Group { id, term, .. } = *group;
             let known = before.remove(&id).filter(|led| led.term == term);
             // The first look of a term only observes: the leader may not have heard from everyone.
             let list = list.filter(|_| known.is_some());

@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use raftcore_host::control::{Call, is_same_address};
-use serde_json::Value;
 
 use super::list::List;
-use crate::output::{cell, items};
+use super::status::{Group, Member};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Change {
@@ -38,31 +37,31 @@ pub(super) struct Watch {
     /// The end of the log at the first look. Until that is applied, the members may be outdated.
     first_last: u64,
     /// For each member number and its health: since when every look has shown that health.
-    since: BTreeMap<(u64, String), Instant>,
+    since: BTreeMap<(u64, Option<String>), Instant>,
     gone_after: Duration,
 }
 
 impl Watch {
-    pub(super) fn new(group: &Value, gone_after: Duration) -> Self {
-        Self { first_last: number(group, "last"), since: BTreeMap::new(), gone_after }
+    pub(super) fn new(group: &Group, gone_after: Duration) -> Self {
+        Self { first_last: group.last, since: BTreeMap::new(), gone_after }
     }
 
-    pub(super) fn observe(&mut self, group: &Value, now: Instant) {
+    pub(super) fn observe(&mut self, group: &Group, now: Instant) {
         let before = std::mem::take(&mut self.since);
-        for health in items(&group["members"]).iter().map(health_of) {
+        for health in group.members.iter().map(health_of) {
             let since = before.get(&health).copied().unwrap_or(now);
             self.since.insert(health, since);
         }
     }
 
     /// Whether the member's health has been the same for `gone_after`.
-    fn has_lasted(&self, member: &Value, now: Instant) -> bool {
+    fn has_lasted(&self, member: &Member, now: Instant) -> bool {
         self.since.get(&health_of(member)).is_some_and(|since| now - *since >= self.gone_after)
     }
 
-    pub(super) fn plan(&self, group: &Value, list: &List, now: Instant) -> Plan {
+    pub(super) fn plan(&self, group: &Group, list: &List, now: Instant) -> Plan {
         let mut plan = Plan::default();
-        if number(group, "applied") < self.first_last {
+        if group.applied < self.first_last {
             return plan;
         }
         if let Err(warning) = check_own_address(group, list) {
@@ -70,9 +69,9 @@ impl Watch {
             return plan;
         }
         // A host has two entries while a new member replaces its old one.
-        let mut hosts: BTreeMap<u64, Vec<&Value>> = BTreeMap::new();
-        for member in items(&group["members"]) {
-            hosts.entry(number(member, "host")).or_default().push(member);
+        let mut hosts: BTreeMap<u64, Vec<&Member>> = BTreeMap::new();
+        for member in &group.members {
+            hosts.entry(member.host).or_default().push(member);
         }
         for (&host, address) in list {
             match hosts.remove(&host).unwrap_or_default()[..] {
@@ -82,15 +81,16 @@ impl Watch {
             }
         }
         // Only the hosts that are not listed are left.
-        let are_all_down = hosts.values().flatten().all(|member| is_down(member));
+        let are_all_down = hosts.values().flatten().all(|member| member.is_down());
         for (host, members) in hosts {
             if are_all_down && members.iter().all(|member| self.has_lasted(member, now)) {
                 let call = Call::RemoveMember(host);
                 plan.changes.push(Change { host, member: None, cause: Cause::Gone, call });
-            } else if !members.iter().all(|member| is_down(member)) {
+            } else if !members.iter().all(|member| member.is_down()) {
                 plan.warnings.push(format!(
-                    "host {host} is in contact but not listed, so no host is removed: stop it, or \
-                     list it"
+                    "host {host} is in contact but not listed, so no host is removed: list it, \
+                     run `raftcore wait-safe-to-stop --leave-if-unlisted` beside it, or remove it \
+                     with `raftcore members remove`"
                 ));
             } else {
                 let seconds = self.gone_after.as_secs_f64();
@@ -104,15 +104,12 @@ impl Watch {
 }
 
 impl Plan {
-    fn keep(&mut self, member: &Value, listed: &str, has_lasted: bool) {
-        let host = number(member, "host");
-        // A founder has no address until it has announced one.
-        let address = member["address"].as_str().unwrap_or_default();
+    fn keep(&mut self, member: &Member, listed: &str, has_lasted: bool) {
+        let Member { host, ref address, .. } = *member;
         let has_moved = !address.is_empty() && !is_same_address(address, listed);
         // The leader knows the lag of a permanent learner as soon as that has joined.
-        let has_joined =
-            member["is_voter"] == true || member["never_votes"] == true && !member["lag"].is_null();
-        if member["is_lost"] == true {
+        let has_joined = member.is_voter || member.never_votes && member.lag.is_some();
+        if member.is_lost {
             self.add(host, listed, Some(member), Cause::Lost);
         } else if has_moved && !has_joined {
             self.add(host, listed, Some(member), Cause::Moved);
@@ -122,8 +119,8 @@ impl Plan {
                  list, or start the host there. If it runs there, run `raftcore members add`"
             ));
         }
-        if has_lasted && (!has_joined || member["is_lost"] == true) {
-            let health = cell(&member["health"]);
+        if has_lasted && (!has_joined || member.is_lost) {
+            let health = member.health.as_deref().unwrap_or("unknown");
             self.warnings.push(format!(
                 "host {host} has not joined, and its health is `{health}`: see `raftcore status` \
                  here and on that host"
@@ -131,40 +128,32 @@ impl Plan {
         }
     }
 
-    fn add(&mut self, host: u64, address: &str, member: Option<&Value>, cause: Cause) {
-        let call = match member.is_some_and(|member| member["never_votes"] == true) {
+    fn add(&mut self, host: u64, address: &str, member: Option<&Member>, cause: Cause) {
+        let call = match member.is_some_and(|member| member.never_votes) {
             true => Call::AddLearner(host, address.to_owned()),
             false => Call::AddMember(host, address.to_owned()),
         };
-        let member = member.map(|member| number(member, "member"));
+        let member = member.map(|member| member.number);
         self.changes.push(Change { host, member, cause, call });
     }
 }
 
 /// Fails for a list that may be another cluster's. This host's address is the one that the group
 /// knows, because the host may listen on all interfaces.
-fn check_own_address(group: &Value, list: &List) -> Result<(), String> {
-    let host = number(group, "host");
-    let own = items(&group["members"]).iter().find(|it| it["member"] == group["member"]);
-    let address = &own.unwrap_or(&Value::Null)["address"];
-    if list.get(&host).is_some_and(|listed| is_same_address(listed, &cell(address))) {
+fn check_own_address(group: &Group, list: &List) -> Result<(), String> {
+    let host = group.host;
+    let own = group.members.iter().find(|it| it.number == group.member);
+    let address = own.map_or("", |own| &own.address);
+    if list.get(&host).is_some_and(|listed| is_same_address(listed, address)) {
         return Ok(());
     }
-    let cause = match address.as_str().unwrap_or_default() {
+    let cause = match address {
         "" => "this host has announced no address: set its option `address`".to_owned(),
         address => format!("the list lacks this host as {host}={address}"),
     };
     Err(format!("nothing is changed, because {cause}"))
 }
 
-fn health_of(member: &Value) -> (u64, String) {
-    (number(member, "member"), cell(&member["health"]))
-}
-
-fn is_down(member: &Value) -> bool {
-    member["health"] == "down"
-}
-
-pub(super) fn number(object: &Value, field: &str) -> u64 {
-    object[field].as_u64().unwrap_or(0)
+fn health_of(member: &Member) -> (u64, Option<String>) {
+    (member.number, member.health.clone())
 }

@@ -53,8 +53,8 @@ impl Scene {
         let list = list::parse(list).unwrap();
         let mut calls = Vec::new();
         for _ in 0..looks {
-            let groups = std::slice::from_ref(&self.group);
-            for (group, change) in self.keeper.next_changes(groups, Some(&list), self.now) {
+            let groups = self.keeper.read_status(std::slice::from_ref(&self.group));
+            for (group, change) in self.keeper.next_changes(&groups, Some(&list), self.now) {
                 let failure = matches!(change.host, 8 | 9).then(|| Failure::failed("too late"));
                 self.now += Duration::from_secs(if failure.is_some() { 10 } else { 0 });
                 if self.keeper.record(group, &change, failure, self.now) {
@@ -110,6 +110,60 @@ fn an_unlisted_member_in_contact_prevents_all_removals() {
     scene.set_health(3, "down");
     assert_eq!(scene.run("1=h1:7", 200), []);
     scene.assert_printed(&["host 2 is in contact but not listed", "host 3 is down"]);
+    let advice = &scene.printed[0];
+    assert!(advice.contains("--leave-if-unlisted") && advice.contains("members remove"));
+    assert!(!advice.contains("stop it"));
+}
+
+#[test]
+fn a_status_that_lacks_a_number_changes_nothing() {
+    let own = ["group", "host", "member", "term", "last", "applied"].map(|field| ("", field));
+    for (place, field) in own.into_iter().chain([("/members/2", "host"), ("/members/2", "member")])
+    {
+        let mut scene = Scene::new();
+        scene.set_health(3, "down");
+        scene.group.pointer_mut(place).unwrap().as_object_mut().unwrap().remove(field);
+        assert_eq!(scene.run(TWO, 100), []);
+        scene.assert_printed(&[&format!("missing field `{field}`")]);
+    }
+}
+
+#[test]
+fn nulls_unknown_fields_and_unknown_health_are_accepted_and_are_not_down() {
+    for health in [Value::Null, "sleepy".into()] {
+        let mut scene = Scene::new();
+        scene.group["colour"] = "blue".into();
+        scene.member(3)["colour"] = Value::Null;
+        scene.member(3)["lag"] = Value::Null;
+        scene.member(3)["health"] = health;
+        assert_eq!(scene.run(TWO, 100), []);
+        assert_eq!(scene.run(&format!("{THREE}, 4=h4:7"), 1), [add(4, "h4:7")]);
+    }
+}
+
+#[test]
+fn a_host_may_leave_only_if_all_listed_hosts_have_their_addresses_and_roles() {
+    let learner = json!({ "is_voter": false, "never_votes": true, "lag": null });
+    for (list, third, cause) in [
+        ("2=h2:7, 3=H3:7", json!({ "health": null, "lag": null }), None),
+        ("2=h2:7, 3=h3:7", learner.clone(), None),
+        ("3=h3:7", learner, Some("no listed host is a voter")),
+        ("2=h2:7, 4=h4:7", json!({}), Some("host 4 is not a member")),
+        ("2=h2:7, 3=other:7", json!({}), Some("host 3 is listed at other:7")),
+        ("2=h2:7, 3=h3:7", json!({ "address": "" }), Some("host 3 is listed at h3:7")),
+        ("2=h2:7, 3=h3:7", json!({ "is_lost": true }), Some("host 3 has lost its disk")),
+        ("2=h2:7, 3=h3:7", json!({ "is_voter": false }), Some("host 3 does not vote yet")),
+        ("2=h2:7", json!({ "host": 2, "address": "h2:7", "is_voter": false }), Some("not vote")),
+    ] {
+        let mut scene = Scene::new();
+        scene.member(3).as_object_mut().unwrap().extend(third.as_object().unwrap().clone());
+        let group = &status::parse(&[scene.group]).unwrap()[0];
+        match (leave::check_listed_hosts(group, &list::parse(list).unwrap()), cause) {
+            (Ok(()), None) => {}
+            (Err(error), Some(cause)) if error.contains(cause) => {}
+            other => panic!("{list}: {other:?}"),
+        }
+    }
 }
 
 #[test]
@@ -188,7 +242,8 @@ fn a_joining_host_that_insists_on_its_address_is_added_once_and_reported_once() 
 fn an_edit_of_the_list_repeats_no_warning() {
     let mut scene = Scene::new();
     scene.run(TWO, 3);
-    scene.keeper.next_changes(std::slice::from_ref(&scene.group), None, scene.now);
+    let groups = scene.keeper.read_status(std::slice::from_ref(&scene.group));
+    scene.keeper.next_changes(&groups, None, scene.now);
     scene.keeper.warnings.take_new();
     scene.run(TWO, 3);
     scene.assert_printed(&["host 3 is in contact"]);
