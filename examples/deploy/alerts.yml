@@ -31,6 +31,17 @@ groups:
         annotations:
           summary: "No member of group {{ $labels.group }} runs: run raftcore status"
 
+      # A group that was founded again counts its commands from zero. The offset keeps a member that
+      # was scraped a moment earlier than the others from raising this alert.
+      - alert: RaftcoreCommandsLost
+        expr: >-
+          min by (job, group) (raftcore_host_commands and raftcore_host_is_ready == 1)
+          < max by (job, group) (max_over_time(raftcore_host_commands[1d] offset 5m))
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Group {{ $labels.group }} has come back empty or older: keep all volumes"
+
       - alert: RaftcoreNotMember
         expr: raftcore_host_term == 0
         for: 5m

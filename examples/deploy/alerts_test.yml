@@ -67,6 +67,35 @@ tests:
             exp_annotations:
               summary: "No member of group 1 runs: run raftcore status"
 
+  - name: a group comes back empty on a new target, while another host still has its data
+    interval: 1m
+    input_series:
+      - {series: 'raftcore_host_commands{group="1",instance="a"}', values: 500x5 stale}
+      - {series: 'raftcore_host_is_ready{group="1",instance="a"}', values: 1x5 stale}
+      - {series: 'raftcore_host_commands{group="1",instance="new a"}', values: _x20 0+10x9}
+      - {series: 'raftcore_host_is_ready{group="1",instance="new a"}', values: _x20 0 1x8}
+      - {series: 'raftcore_host_commands{group="1",instance="b"}', values: 500x29}
+      - {series: 'raftcore_host_is_ready{group="1",instance="b"}', values: 1x29}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: RaftcoreCommandsLost}
+      - eval_time: 23m
+        alertname: RaftcoreCommandsLost
+        exp_alerts:
+          - exp_labels: {severity: critical, group: "1"}
+            exp_annotations:
+              summary: "Group 1 has come back empty or older: keep all volumes"
+
+  - name: a member that is scraped earlier and an emptied one that catches up have lost nothing
+    interval: 1m
+    input_series:
+      - {series: 'raftcore_host_commands{group="1",instance="a"}', values: 1000+100x20}
+      - {series: 'raftcore_host_commands{group="1",instance="b"}', values: 950+100x20}
+      - {series: 'raftcore_host_is_ready{group="1",instance="b"}', values: 1x20}
+      - {series: 'raftcore_host_commands{group="1",instance="c"}', values: 1000+100x5 0+50x14}
+      - {series: 'raftcore_host_is_ready{group="1",instance="c"}', values: 1x5 0x14}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: RaftcoreCommandsLost}
+
   - name: a full disk
     interval: 1m
     input_series:

@@ -5,7 +5,8 @@ kind: ConfigMap
 metadata:
   name: store-members
 data:
-  # The wanted hosts: one line for each of the StatefulSet's replicas.
+  # The wanted hosts: one line for each of the StatefulSet's replicas. A pod that is not listed
+  # leaves the cluster when it stops, and discards its copy of the data.
   members: |
     1=store-1.store-peers:7100
     2=store-2.store-peers:7100
@@ -24,8 +25,8 @@ spec:
   ports:
     - {name: raft, port: 7100}
 ---
-# The service that clients connect to. It routes only to ready members. This example does not
-# authenticate clients.
+# The service that clients connect to. It sends new connections to the pods that their readiness
+# probes have found ready, some seconds ago. This example does not authenticate clients.
 apiVersion: v1
 kind: Service
 metadata:
@@ -35,7 +36,8 @@ spec:
   ports:
     - {name: http, port: 8100}
 ---
-# Keeps the quorum while nodes are drained. It does not prevent "kubectl delete".
+# Lets a drain of nodes evict one pod at a time. It does not hold back a rolling update, scaling or
+# "kubectl delete".
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -54,7 +56,8 @@ spec:
   replicas: 3
   # The pod's ordinal is the host's id, and ids start at 1.
   ordinals: {start: 1}
-  # No member becomes ready alone, so pods must not wait for each other to start.
+  # No member becomes ready alone, so pods must not wait for each other to start. With this policy,
+  # a rolling update can delete a pod while one of a lower number is unready: see preStop below.
   podManagementPolicy: Parallel
   minReadySeconds: 5
   # Never let Kubernetes delete the volumes: a restore and a recovery scale this set to zero.
@@ -68,7 +71,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
+      # The preStop hook's ten minutes, and the time to close the host.
+      terminationGracePeriodSeconds: 660
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -82,6 +86,24 @@ spec:
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      initContainers:
+        # Adds and removes members to match the list, while this pod leads.
+        - name: members
+          # The same image as below.
+          image: store:1
+          # Makes it a sidecar, which runs until the store has stopped, and so during its preStop.
+          restartPolicy: Always
+          command: [raftcore, members, keep, /data/store, /config/members]
+          resources:
+            requests: {cpu: 10m, memory: 32Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /data, readOnly: true}
+            # Mount without subPath, so that the pod sees a changed list.
+            - {name: config, mountPath: /config, readOnly: true}
       containers:
         - name: store
           # Your image, with store-axum and raftcore in its PATH.
@@ -96,6 +118,9 @@ spec:
             # address changes.
             - name: STORE_MEMBERS
               value: 1=store-1.store-peers:7100,2=store-2.store-peers:7100,3=store-3.store-peers:7100
+            # Pods with empty volumes found a new cluster only if the founders and all listed hosts
+            # are empty.
+            - {name: STORE_MEMBERS_FILE, value: /config/members}
             # Listen on all interfaces, because the pod's own DNS name may not resolve yet, or may
             # resolve to its previous address.
             - {name: STORE_LISTEN, value: "0.0.0.0:7100"}
@@ -105,7 +130,8 @@ spec:
           ports:
             - {name: raft, containerPort: 7100}
             - {name: http, containerPort: 8100}
-          # Keeps clients away from lagging members, and makes a rolling update wait for each pod.
+          # Keeps new connections away from lagging members, and makes a rolling update wait for the
+          # pod that it has just replaced.
           readinessProbe:
             exec:
               command: [raftcore, ready, /data/store]
@@ -120,12 +146,21 @@ spec:
             periodSeconds: 30
             timeoutSeconds: 15
             failureThreshold: 20
+            # The preStop hook also runs before that restart, and must not hold a stuck pod long.
+            terminationGracePeriodSeconds: 60
           lifecycle:
-            # Waits until this member can stop safely. A preStop hook can only delay the pod's
-            # termination, so the PodDisruptionBudget above is what prevents unsafe evictions.
+            # Leaves the cluster if this host is not listed. Otherwise waits until the others have a
+            # quorum without it. A hook can only delay: after ten minutes, the pod stops anyway.
             preStop:
               exec:
-                command: [raftcore, wait-safe-to-stop, /data/store, --timeout, "30"]
+                command:
+                  - raftcore
+                  - wait-safe-to-stop
+                  - /data/store
+                  - --leave-if-unlisted
+                  - /config/members
+                  - --timeout
+                  - "600"
           resources:
             requests: {cpu: 250m, memory: 256Mi}
           securityContext:
@@ -136,20 +171,6 @@ spec:
             - {name: data, mountPath: /data}
             # Mount without subPath, so that the pod sees renewed certificates.
             - {name: tls, mountPath: /tls, readOnly: true}
-        # Adds and removes members to match the list, while this pod leads.
-        - name: members
-          # The same image as above.
-          image: store:1
-          command: [raftcore, members, keep, /data/store, /config/members]
-          resources:
-            requests: {cpu: 10m, memory: 32Mi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          volumeMounts:
-            - {name: data, mountPath: /data, readOnly: true}
-            # Mount without subPath, so that the pod sees a changed list.
             - {name: config, mountPath: /config, readOnly: true}
       volumes:
         - name: config

@@ -8,6 +8,7 @@ import re
 import shlex
 import shutil
 import signal
+from pathlib import Path
 from string import Template
 
 import yaml  # type: ignore[import-untyped, import-not-found, unused-ignore]
@@ -33,7 +34,7 @@ class Alerts(Case):
 
 
 class Systemd(Case):
-    unit = (DEPLOY / "store.service").read_text()
+    unit = (DEPLOY / "store.service").read_text().replace("\\\n", " ")
 
     def test_systemd_accepts_the_units(self) -> None:
         for name in ("store.service", "store-members.service"):
@@ -46,22 +47,37 @@ class Systemd(Case):
             self.assertNotIn(name, done.stdout + done.stderr)
 
     def command(self, key: str, env: dict[str, str]) -> list[str]:
-        [line] = re.findall(rf"(?m)^{key}=-?/usr/local/bin/(.*)", self.unit)
+        [line] = re.findall(rf"(?m)^{key}=-?(.*)", self.unit.replace("/usr/local/bin/", ""))
         return [Template(word).substitute(env) for word in shlex.split(line)]
 
     def environment(self, host: int) -> dict[str, str]:
-        [fixed] = re.findall(r"(?m)^Environment=(.*)", self.unit)
+        fixed = " ".join(re.findall(r"(?m)^Environment=(.*)", self.unit))
         fixed = fixed.replace("/var/lib/store", f"{self.folder}/{host}")
         fixed = fixed.replace("/etc/store", str(self.folder))
         lines = re.findall(r"(?m)^\w+=.*", (DEPLOY / "store.env").read_text()) + fixed.split()
-        return dict(it.split("=", 1) for it in lines) | {"STORE_ID": str(host)}
+        store = self.cluster.running.get(host)
+        own = {"STORE_ID": str(host), "MAINPID": str(store.pid) if store else ""}
+        return dict(it.split("=", 1) for it in lines) | own
 
-    def test_the_commands_of_the_systemd_units_restart_a_member_and_replace_its_disk(self) -> None:
+    def test_the_keeper_is_restarted_after_a_clean_exit_too(self) -> None:
+        self.assertIn("\nRestart=always\n", (DEPLOY / "store-members.service").read_text())
+
+    def test_the_wait_for_readiness_ends_when_the_store_exits(self) -> None:
+        # The store fails at its start, because its files are missing.
+        store = self.cluster.start(1, "store-axum", 1, env=self.environment(1))
+        wait = self.cluster.start("wait", *self.command("ExecStartPost", self.environment(1)))
+        self.assertEqual(store.wait(), 1)
+        self.assertEqual(wait.wait(), 0, "`timeout` exits with 124 if the time has run out")
+
+    def test_the_commands_of_the_units_restart_a_member_replace_its_disk_and_remove_it(
+        self,
+    ) -> None:
         network = Network(self)
         network.names.records = {f"db{host}.example.com": f"10.77.0.1{host}" for host in HOSTS}
         machines = {host: network.add_pod(f"10.77.0.1{host}") for host in HOSTS}
         names = (f"{host}=db{host}.example.com" for host in HOSTS)
         self.must("raftcore", "certs", "init", self.folder / "tls", *names)
+        listed = Path(shutil.copy(DEPLOY / "members", self.folder))
 
         def words(host: int, key: str) -> list[str]:
             return machines[host] + self.command(key, self.environment(host))
@@ -72,15 +88,21 @@ class Systemd(Case):
         def succeeds(host: int, key: str) -> None:
             wait_until(key, lambda: self.execute(*words(host, key)).returncode == 0)
 
+        def waits_until_ready(host: int) -> None:
+            wait_until(
+                "readiness", lambda: "Ready." in self.execute(*words(host, "ExecStartPost")).stdout
+            )
+
         for host in HOSTS:
             start(host)
-        succeeds(1, "ExecStartPost")
+        waits_until_ready(1)
         succeeds(1, "ExecStop")
         self.assertEqual(self.cluster.stop(1, signal=signal.SIGTERM), [0])
         start(1)
-        succeeds(1, "ExecStartPost")
+        waits_until_ready(1)
 
-        unit = (DEPLOY / "store-members.service").read_text().replace("/etc/store", str(DEPLOY))
+        unit = (DEPLOY / "store-members.service").read_text()
+        unit = unit.replace("/etc/store", str(self.folder))
         [line] = re.findall(r"(?m)^ExecStart=/usr/local/bin/(.*)", unit)
         for host in HOSTS:
             command = line.replace("/var/lib/store", f"{self.folder}/{host}").split()
@@ -88,8 +110,11 @@ class Systemd(Case):
         self.cluster.kill(2)
         shutil.rmtree(self.folder / "2")
         start(2)
-        succeeds(2, "ExecStartPost")
+        waits_until_ready(2)
         self.assertEqual(self.cluster.stop("members-2", signal=signal.SIGTERM), [0])
+
+        listed.write_text(listed.read_text().replace("3=db3.example.com:7100", ""))
+        self.assertIn("has left group 1", self.must(*words(3, "ExecStop")))
 
 
 class Kubernetes(StatefulSet):
@@ -112,6 +137,12 @@ class Kubernetes(StatefulSet):
         volume = {"name": "config", "configMap": self.config["metadata"]}
         self.assertIn(volume, self.set["template"]["spec"]["volumes"])
         self.assertEqual(set(self.set["persistentVolumeClaimRetentionPolicy"].values()), {"Retain"})
+
+    def test_the_hook_can_hold_a_pod_for_ten_minutes_while_the_sidecar_runs(self) -> None:
+        hook = self.container["lifecycle"]["preStop"]["exec"]["command"]
+        self.assertEqual(hook[hook.index("--timeout") + 1], "600")
+        self.assertGreater(self.set["template"]["spec"]["terminationGracePeriodSeconds"], 610)
+        self.assertEqual(self.sidecar["restartPolicy"], "Always")
 
     def test_cluster_survives_late_dns_and_changed_addresses(self) -> None:
         network = Network(self)

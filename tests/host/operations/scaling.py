@@ -14,7 +14,8 @@ from pathlib import Path
 from typing import Any
 
 from processes import PATIENCE_SECONDS, wait_until
-from stateful_set import HOSTS, StatefulSet, fetch
+from stateful_set import HOSTS, POSSIBLE_HOSTS, StatefulSet, fetch
+from support import REFUSED
 
 FIVE = (1, 2, 3, 4, 5)
 
@@ -22,14 +23,15 @@ FIVE = (1, 2, 3, 4, 5)
 class Writer(threading.Thread):
     """Writes new keys through the pods in turn, and records those that were acknowledged."""
 
-    def __init__(self) -> None:
+    def __init__(self, hosts: Iterable[int] = FIVE) -> None:
         super().__init__(daemon=True)
+        self.hosts = hosts
         self.acknowledged: list[int] = []
         self.ended = threading.Event()
         self.start()
 
     def run(self) -> None:
-        for key, host in enumerate(itertools.cycle(FIVE)):
+        for key, host in enumerate(itertools.cycle(self.hosts)):
             if self.ended.wait(0.02):
                 return
             link = http.client.HTTPConnection(f"10.77.0.1{host}:8100", timeout=1)
@@ -53,14 +55,14 @@ class KeptSet(StatefulSet):
     def setUp(self) -> None:
         super().setUp()
         self.start_set()
-        certificates = (f"{host}={self.name(host)}" for host in (4, 5))
+        certificates = (f"{host}={self.name(host)}" for host in POSSIBLE_HOSTS[3:])
         self.must("raftcore", "certs", "add", self.folder / "tls", *certificates)
 
     def list_of(self, hosts: Iterable[int]) -> str:
         return "".join(f"{host}={self.name(host)}:7100\n" for host in hosts)
 
     def list_everywhere(self, hosts: tuple[int, ...]) -> None:
-        for host in FIVE:
+        for host in POSSIBLE_HOSTS:
             self.give_list(host, self.list_of(hosts))
 
     def succeeds(self, host: int, command: str, *arguments: object) -> str:
@@ -85,14 +87,25 @@ class KeptSet(StatefulSet):
     def members(self) -> Any:
         return self.status(self.leader())["members"]
 
-    def wait_for_voters(self, hosts: tuple[int, ...]) -> None:
-        def roles() -> list[tuple[int, bool]]:
-            return sorted(
-                (it["host"], it["is_voter"] and not it["is_lost"]) for it in self.members()
-            )
+    def roles(self) -> list[tuple[int, bool]]:
+        """Returns each member's host, and whether it votes."""
+        return sorted((it["host"], it["is_voter"] and not it["is_lost"]) for it in self.members())
 
-        wait_until(f"the voters {hosts}", lambda: roles() == [(host, True) for host in hosts])
+    def wait_for_voters(self, hosts: tuple[int, ...]) -> None:
+        wait_until(f"the voters {hosts}", lambda: self.roles() == [(it, True) for it in hosts])
         self.wait_for_probe("readinessProbe")
+
+    def grow_to(self, replicas: int) -> None:
+        hosts = tuple(range(1, replicas + 1))
+        self.list_everywhere(hosts)
+        self.scale(replicas)
+        self.wait_for_voters(hosts)
+
+    def assert_kept(self, writer: Writer) -> None:
+        for key, host in zip(writer.acknowledged, itertools.cycle(self.running())):
+            self.assertEqual(fetch(f"10.77.0.1{host}:8100", "GET", f"/keys/{key}"), str(key))
+        wait_until("equal states", lambda: self.succeeds(self.running()[0], "verify"))
+        print(f"{self.printed_by_sidecars()}{len(writer.acknowledged)} writes were kept")
 
     def printed_by_sidecars(self) -> str:
         return self.cluster.log(*(it for it in self.cluster.log_files if "sidecar" in str(it)))
@@ -120,10 +133,7 @@ class Scaling(KeptSet):
         wait_until("a kill during a change", self.kill_leader_during_a_change)
         writer.wait_for_more()
         writer.close()
-        for key, host in zip(writer.acknowledged, itertools.cycle(FIVE)):
-            self.assertEqual(fetch(f"10.77.0.1{host}:8100", "GET", f"/keys/{key}"), str(key))
-        wait_until("equal states", lambda: self.succeeds(1, "verify"))
-        print(f"{self.printed_by_sidecars()}{len(writer.acknowledged)} writes were kept")
+        self.assert_kept(writer)
 
     def grow(self) -> None:
         for host in (4, 5):
@@ -135,7 +145,9 @@ class Scaling(KeptSet):
         self.wait_for_voters(FIVE)
 
     def shrink(self) -> None:
-        self.list_everywhere(HOSTS)
+        """The new list has not reached the pods that stop, so they do not leave by themselves."""
+        for host in HOSTS:
+            self.give_list(host, self.list_of(HOSTS))
         hook = self.container["lifecycle"]["preStop"]
         wait_until("preStop", lambda: all(self.probe(host, hook) == 0 for host in (4, 5)))
         began = time.monotonic()
@@ -182,6 +194,59 @@ class Scaling(KeptSet):
         return not was_finished
 
 
+class Leaving(KeptSet):
+    def test_hosts_leave_before_they_stop_under_a_writer(self) -> None:
+        writer = self.enterContext(closing(Writer(POSSIBLE_HOSTS)))
+
+        def delete(*hosts: int) -> None:
+            self.delete(*hosts)
+            writer.wait_for_more()
+            self.assertEqual(self.roles(), [(host, True) for host in self.running()])
+
+        self.grow_to(5)
+        wait_until("host 5 to lead", lambda: self.succeeds(5, "leader transfer", 5))
+        self.list_everywhere((1,))
+        delete(2, 3, 4, 5)
+        self.grow_to(5)
+        # The cluster moves to three new hosts.
+        self.grow_to(8)
+        self.list_everywhere((6, 7, 8))
+        for host in FIVE:
+            delete(host)
+        writer.close()
+        self.assert_kept(writer)
+        self.assertNotIn("is gone", self.printed_by_sidecars())
+
+    def test_emptied_founders_wait_for_the_later_hosts(self) -> None:
+        writer = self.enterContext(closing(Writer()))
+        self.grow_to(5)
+        writer.wait_for_more()
+        self.kill(*HOSTS)
+        self.set_links((4, 5), "down")
+        for host in HOSTS:
+            shutil.rmtree(self.folder / f"data-{host}")
+        self.scale(5)
+        wait_until("the wait", lambda: all(self.status(it)["waits_for"] == [4, 5] for it in HOSTS))
+        acknowledged = list(writer.acknowledged)
+        self.assert_unready(HOSTS, seconds=10)
+        self.set_links((4, 5), "up")
+        wait_until("the objections", lambda: all(self.status(it)["stopped"] for it in HOSTS))
+        self.assert_unready(HOSTS, seconds=4)
+        self.assertEqual([self.status(host)["member"] for host in FIVE], [0, 0, 0, 4, 5])
+        self.assertEqual(writer.acknowledged, acknowledged)
+
+    def set_links(self, hosts: tuple[int, ...], state: str) -> None:
+        for host in hosts:
+            self.must(*self.pods[host], "ip", "link", "set", "eth0", state)
+
+    def assert_unready(self, hosts: tuple[int, ...], seconds: float) -> None:
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            for host in hosts:
+                self.assertEqual(self.probe(host, self.container["readinessProbe"]), REFUSED)
+            time.sleep(0.5)
+
+
 class Lists(KeptSet):
     sidecar_options = ("--gone-after", "2")
 
@@ -196,8 +261,11 @@ class Lists(KeptSet):
         time.sleep(4)
 
     def test_lists_that_differ_cause_no_circle_of_changes(self) -> None:
-        self.give_list(4, "")
+        # A new store needs a valid list to start.
+        self.give_list(4, self.list_of(HOSTS))
         self.scale(4)
+        self.status(4)
+        self.give_list(4, "")
         self.give_list(1, self.list_of((1, 2, 3, 4)))
         self.give_list(3, self.list_of((3,)))
         self.lead_until(1, "Host 4 at")

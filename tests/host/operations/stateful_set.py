@@ -3,6 +3,7 @@
 import re
 import shutil
 import signal
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +15,8 @@ from support import ROOT, Case
 
 DEPLOY = ROOT / "examples/deploy"
 HOSTS = (1, 2, 3)
+# The hosts that have a pod's network and a name, whether they run or not.
+POSSIBLE_HOSTS = range(1, 9)
 
 
 def fetch(address: str, method: str, path: str, body: str = "") -> str:
@@ -30,7 +33,8 @@ class StatefulSet(Case):
         self.config, *objects = yaml.safe_load_all((DEPLOY / "kubernetes.yml").read_text())
         self.objects = {(it["kind"], it["metadata"]["name"]): it["spec"] for it in objects}
         self.set = self.objects["StatefulSet", "store"]
-        self.container, self.sidecar = self.set["template"]["spec"]["containers"]
+        [self.container] = self.set["template"]["spec"]["containers"]
+        [self.sidecar] = self.set["template"]["spec"]["initContainers"]
         self.pods: dict[int, list[str]] = {}
         for host in HOSTS:
             self.give_list(host, self.config["data"]["members"])
@@ -79,6 +83,19 @@ class StatefulSet(Case):
         self.cluster.kill(*(f"sidecar-{host}" for host in hosts))
         self.assertEqual(self.cluster.stop(*hosts, signal=signal.SIGTERM), [0] * len(hosts))
 
+    def delete(self, *hosts: int) -> None:
+        """Stops pods at the same time, each as soon as its preStop hook has succeeded."""
+
+        def delete_one(host: int) -> None:
+            self.assertEqual(self.probe(host, self.container["lifecycle"]["preStop"]), 0)
+            # A store that has left may already have exited, with its failure code.
+            [code] = self.cluster.stop(host, signal=signal.SIGTERM)
+            self.assertTrue(code == 0 or "was removed" in self.cluster.log(host), code)
+            self.cluster.kill(f"sidecar-{host}")
+
+        with ThreadPoolExecutor(len(hosts)) as pool:
+            list(pool.map(delete_one, hosts))
+
     def kill(self, *hosts: int) -> None:
         self.cluster.kill(*hosts, *(f"sidecar-{host}" for host in hosts))
 
@@ -91,9 +108,9 @@ class StatefulSet(Case):
         wait_until(name, lambda: all(self.probe(host, handler) == 0 for host in self.running()))
 
     def start_set(self) -> None:
-        """Starts three members in a network for five, and writes the value "before"."""
+        """Starts three members in a network for more, and writes the value "before"."""
         network = Network(self)
-        for host in range(1, 6):
+        for host in POSSIBLE_HOSTS:
             self.pods[host] = network.add_pod(f"10.77.0.1{host}")
             network.names.records[f"{self.name(host)}.{DOMAIN}"] = f"10.77.0.1{host}"
         certificates = (f"{host}={self.name(host)}" for host in HOSTS)
@@ -119,7 +136,18 @@ class StatefulSet(Case):
     def play(self, line: str) -> None:
         """Stands in for kubectl: pods are processes, and volumes are folders."""
         match line.split():
+            case [
+                "kubectl",
+                "delete",
+                "pod",
+                "-l",
+                "app=store",
+                "--grace-period=5",
+                "--wait=false",
+            ]:
+                self.stop(*self.running())
             case ["kubectl", "scale", "statefulset", "store", replicas]:
+                self.assertEqual(self.running(), [], "their hooks could wait for ten minutes")
                 self.scale(int(replicas.removeprefix("--replicas=")))
             case ["kubectl", "delete", "pvc", *claims]:
                 for claim in claims:

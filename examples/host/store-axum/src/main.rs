@@ -15,6 +15,7 @@
 //! For several machines, see `settings.rs`, and the files for systemd and Kubernetes in
 //! `examples/deploy`.
 
+mod list;
 mod settings;
 mod store;
 

@@ -4,16 +4,19 @@
 //! | variable | meaning | default for member N |
 //! |---|---|---|
 //! | `STORE_MEMBERS` | the initial members, as `1=db1:7100,2=db2:7100` | three local members |
-//! | `STORE_LISTEN` | where it listens for members | its address in `STORE_MEMBERS` |
+//! | `STORE_MEMBERS_FILE` | the list of `raftcore members keep`, which adds to those | none |
+//! | `STORE_LISTEN` | where it listens for members | its address among the members |
 //! | `STORE_HTTP` | where it listens for clients | port 8100 + N of the loopback |
 //! | `STORE_FOLDER` | its data folder | `store-N` |
 //! | `STORE_TLS` | a folder with the files that `raftcore certs` makes | no TLS |
 
 use std::env;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use raftcore_host::{Options, Tls};
+use raftcore_host::{FirstStart, Options, Tls};
+
+use crate::list;
 
 const LOCAL_MEMBERS: &str = "1=127.0.0.1:7101,2=127.0.0.1:7102,3=127.0.0.1:7103";
 
@@ -38,9 +41,35 @@ impl Settings {
             key: folder.join(format!("host-{id}.key")),
         });
         let folder = env::var_os("STORE_FOLDER").unwrap_or_else(|| format!("store-{id}").into());
+        if let Some(path) = env::var_os("STORE_MEMBERS_FILE") {
+            add_listed_hosts(&mut options, path.as_ref(), folder.as_ref())?;
+        }
         let http = env::var("STORE_HTTP").unwrap_or_else(|_| format!("127.0.0.1:{}", 8100 + id));
         Ok(Self { folder: folder.into(), options, http })
     }
+}
+
+/// Adds the listed hosts to the founders. A group is founded only if all its `members` are empty,
+/// so founders that have lost their disks then wait for the later hosts, which have the data. The
+/// list alone would not do: after a move, three new hosts could found a second cluster.
+fn add_listed_hosts(options: &mut Options, path: &Path, folder: &Path) -> Result<(), String> {
+    match list::read(path) {
+        Ok(listed) => {
+            options.members.retain(|_, address| !list::has_address(&listed, address));
+            options.members.extend(listed);
+        }
+        Err(cause) => {
+            let error = format!("STORE_MEMBERS_FILE: correct {}: {cause}", path.display());
+            if !folder.read_dir().is_ok_and(|mut files| files.next().is_some()) {
+                return Err(error);
+            }
+            // A member must start whatever its list says. But the folder may also be that of an
+            // emptied host, which still waits to be added.
+            eprintln!("{error}; until the next start, this host founds no group");
+            options.first_start = FirstStart::Join;
+        }
+    }
+    Ok(())
 }
 
 fn member(text: &str) -> Result<(u64, &str), String> {
