@@ -1,5 +1,6 @@
 //! The probes `ready`, `alive` and `wait-safe-to-stop`, whose result is the exit code.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use raftcore_host::control::Call;
@@ -12,7 +13,7 @@ use crate::failure::{Failure, Result};
 use crate::output::{Output, items, named};
 use crate::running::{Running, id_of};
 use crate::target::Target;
-use crate::terminal::Progress;
+use crate::terminal::{Progress, tell};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -84,20 +85,26 @@ pub(crate) fn wait_safe_to_stop(arguments: &Arguments<'_>) -> Result<Output> {
     let began = Instant::now();
     let mut running = Target::running(arguments)?;
     running.ids()?;
-    let mut just_left = Vec::new();
-    if let Some(list) = arguments.path("leave-if-unlisted") {
-        just_left = leave_if_unlisted(&mut running, arguments, list, began);
+    let mut just_left = BTreeSet::new();
+    if let Some(list) = arguments.path("leave-if-unlisted")
+        && !running.staying().is_empty()
+    {
+        if let Err(cause) = leave_if_unlisted(&mut running, arguments, list, began, &mut just_left)
+        {
+            tell(&format!("This host does not leave: {}: {cause}.", list.display()));
+        }
         running.timeout = arguments.timeout().saturating_sub(began.elapsed()).max(POLL_INTERVAL);
     }
     // A group that the host has left is safe. Its program may have exited, so it is not asked.
     let mut staying = running.staying();
-    staying.retain(|group| just_left.binary_search(group).is_err());
+    staying.retain(|group| !just_left.contains(group));
     let mut results =
         running.call("waiting for the other members", &Call::WaitUntilSafeToStop, &staying);
     let left = running.ids_where(|group| staying.binary_search(&id_of(group)).is_err());
     results.done.extend(left.into_iter().map(|group| (group, Value::Null)));
     results.done.sort_by_key(|(group, _)| *group);
     let line = results.failed.is_empty().then(|| "The host can be stopped.".to_owned());
+    let just_left = Vec::from_iter(just_left);
     let has_left = (!just_left.is_empty())
         .then(|| format!("This host is not listed, and has left {}.", named("group", &just_left)));
     Ok(results.output(None).lines(has_left).lines(line))

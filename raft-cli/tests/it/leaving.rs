@@ -68,9 +68,26 @@ fn in_any_other_case_it_says_why_and_checks_the_quorum() {
 }
 
 #[test]
-fn it_waits_for_a_listed_host_to_vote_and_follows_the_list_meanwhile() {
+fn a_refused_removal_is_repeated() {
+    let mut site = three_hosts(1);
+    write_list(&site, &list_of(&site, &[1, 2]));
+    let mut options = site.options(2);
+    options.listen = Some(site.address(2).to_owned());
+    site.stop(2);
+    let mut command = site.command("wait-safe-to-stop 3 --leave-if-unlisted list --timeout 200");
+    let hook = command.stdout(Stdio::piped()).spawn().unwrap();
+    // The first refusal comes after a second and two election timeouts.
+    std::thread::sleep(Duration::from_secs(4));
+    site.start_with("2", &options);
+    let output = String::from_utf8(hook.wait_with_output().unwrap().stdout).unwrap();
+    assert!(output.contains("has left group 1"), "{output}");
+}
+
+#[test]
+fn while_it_waits_for_a_listed_host_it_hands_over_and_follows_the_list() {
     let mut site = three_hosts(1);
     site.start(4);
+    site.until("leader transfer 1 3");
     let start = |site: &Site, host: u64| {
         let line = format!("wait-safe-to-stop {host} --leave-if-unlisted list --timeout 200");
         site.command(&line).stdout(Stdio::null()).spawn().unwrap()
@@ -79,6 +96,8 @@ fn it_waits_for_a_listed_host_to_vote_and_follows_the_list_meanwhile() {
     let mut hooks = [start(&site, 2), start(&site, 3)];
     std::thread::sleep(Duration::from_secs(3));
     assert_eq!(members(&site, 1), [1, 2, 3]);
+    // Only beside a listed leader would `members keep` add host 4.
+    wait_for("host 1 to lead", || (site.group(1, 1).status().leader == Some(1)).then_some(()));
     write_list(&site, &list_of(&site, &[1, 2, 4]));
     assert!(hooks[0].wait().unwrap().success());
     site.until(&format!("members add 1 4 {}", site.address(4)));

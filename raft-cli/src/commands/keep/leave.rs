@@ -1,6 +1,7 @@
 //! The option `--leave-if-unlisted`, with which a host that the list lacks removes itself while it
 //! still runs. The leader refuses a removal that would leave no ready majority.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Instant;
 
@@ -12,61 +13,64 @@ use super::status::{self, Group};
 use crate::arguments::Arguments;
 use crate::running::Running;
 use crate::target::Target;
-use crate::terminal::{Progress, tell};
 
-/// Returns the groups that the host has left now, and prints why it stays in the others. The wait
-/// for the listed hosts gets half of the timeout, and the removal half of what remains.
+/// Tries to leave for half of the timeout, and keeps `running` up to date meanwhile. Adds each
+/// group that the host leaves to `left`. The error says why it stays in the others.
 pub(crate) fn leave_if_unlisted(
     running: &mut Running,
     arguments: &Arguments<'_>,
     path: &Path,
     began: Instant,
-) -> Vec<u64> {
-    if running.staying().is_empty() {
-        return Vec::new();
-    }
-    let host = match wait_for_listed_hosts(running, arguments, path, began) {
-        Ok(host) => host,
-        Err(cause) => {
-            tell(&format!("This host does not leave: {}: {cause}.", path.display()));
-            return Vec::new();
-        }
-    };
-    running.timeout = arguments.timeout().saturating_sub(began.elapsed()) / 2;
-    let results = running.call("leaving", &Call::RemoveMember(host), &running.staying());
-    if let Some(failure) = results.failure() {
-        tell(&format!("This host is not listed, but its removal has failed: {}", failure.message));
-    }
-    results.done.iter().map(|(group, _)| *group).collect()
-}
-
-/// Keeps `running` up to date until the host may leave. Returns the host's id.
-fn wait_for_listed_hosts(
-    running: &mut Running,
-    arguments: &Arguments<'_>,
-    path: &Path,
-    began: Instant,
-) -> Result<u64, String> {
+    left: &mut BTreeSet<u64>,
+) -> Result<(), String> {
     let host = status::parse(running.groups())?[0].host;
     let patience = arguments.timeout() / 2;
     let pause = PAUSE.min(patience / 2);
     let mut list = read_without(host, path)?;
-    let _progress = Progress::start("waiting for the listed hosts", 0);
     loop {
         std::thread::sleep(pause);
         *running = Target::running_within(arguments, patience / 2).map_err(|it| it.message)?;
+        // A call must leave time for the check of the quorum.
+        running.timeout = arguments.timeout().saturating_sub(began.elapsed()) / 2;
         let before = std::mem::replace(&mut list, read_without(host, path)?);
-        let staying = running.staying();
-        let mut groups = status::parse(running.groups())?;
-        groups.retain(|group| staying.contains(&group.id));
         // A list that has changed may be half written.
-        let checked = match before == list {
-            true => groups.iter().try_for_each(|group| check_listed_hosts(group, &list)),
+        let tried = match before == list {
+            true => try_to_leave(running, host, &list, left),
             false => Err("the list is changing".to_owned()),
         };
-        if checked.is_ok() || began.elapsed() + pause > patience {
-            return checked.map(|()| host);
+        if tried.is_ok() || began.elapsed() + pause > patience {
+            return tried;
         }
+    }
+}
+
+fn try_to_leave(
+    running: &Running,
+    host: u64,
+    list: &List,
+    left: &mut BTreeSet<u64>,
+) -> Result<(), String> {
+    let staying = running.staying();
+    let mut groups = status::parse(running.groups())?;
+    groups.retain(|group| staying.contains(&group.id));
+    let checked = groups.iter().try_for_each(|group| check_listed_hosts(group, list));
+    checked.inspect_err(|_| hand_over(running, &groups, list))?;
+    let results = running.call("leaving", &Call::RemoveMember(host), &staying);
+    left.extend(results.done.iter().map(|(group, _)| group));
+    results.failure().map_or(Ok(()), |failure| Err(failure.message))
+}
+
+/// Lets a listed voter lead in place of this host, because `members keep` adds and heals hosts only
+/// beside a listed leader. The next attempt repeats a transfer that has failed.
+fn hand_over(running: &Running, groups: &[Group], list: &List) {
+    let led = || groups.iter().filter(|group| group.leader == Some(group.host));
+    let successor = led().flat_map(|group| &group.members).find(|it| {
+        let is_listed = list.get(&it.host).is_some_and(|at| is_same_address(at, &it.address));
+        is_listed && it.is_voter && it.health.as_deref() == Some("healthy")
+    });
+    if let Some(successor) = successor {
+        let ids: Vec<u64> = led().map(|group| group.id).collect();
+        running.call("handing over", &Call::TransferLeadership(successor.host), &ids);
     }
 }
 
@@ -81,6 +85,9 @@ fn read_without(host: u64, path: &Path) -> Result<List, String> {
 /// Fails unless the listed hosts can take the group over. So it fails for another cluster's list.
 pub(super) fn check_listed_hosts(group: &Group, list: &List) -> Result<(), String> {
     let id = group.id;
+    if group.member == 0 {
+        return Err(format!("this host does not run a member of group {id}"));
+    }
     for (host, listed) in list {
         // The last entry is the newer one, while a new member replaces the host's old one.
         let cause = match group.members.iter().rfind(|member| member.host == *host) {

@@ -1,6 +1,6 @@
 //! The parts of a group's status that decide about members. Other fields are ignored.
 
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
 #[derive(Deserialize)]
@@ -22,11 +22,13 @@ pub(super) struct Member {
     #[serde(rename = "member")]
     pub(super) number: u64,
     /// Empty for a founder until it has announced one.
+    #[serde(default, deserialize_with = "or_default")]
     pub(super) address: String,
+    #[serde(default, deserialize_with = "or_default")]
     pub(super) is_voter: bool,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "or_default")]
     pub(super) is_lost: bool,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "or_default")]
     pub(super) never_votes: bool,
     pub(super) lag: Option<u64>,
     /// A text, because a later release may add states.
@@ -37,6 +39,12 @@ impl Member {
     pub(super) fn is_down(&self) -> bool {
         self.health.as_deref() == Some("down")
     }
+}
+
+fn or_default<'a, D: Deserializer<'a>, T: Deserialize<'a> + Default>(
+    from: D,
+) -> Result<T, D::Error> {
+    Option::deserialize(from).map(Option::unwrap_or_default)
 }
 
 pub(super) fn parse(groups: &[Value]) -> Result<Vec<Group>, String> {

@@ -133,8 +133,9 @@ fn nulls_unknown_fields_and_unknown_health_are_accepted_and_are_not_down() {
     for health in [Value::Null, "sleepy".into()] {
         let mut scene = Scene::new();
         scene.group["colour"] = "blue".into();
-        scene.member(3)["colour"] = Value::Null;
-        scene.member(3)["lag"] = Value::Null;
+        for field in ["colour", "lag", "address", "is_voter", "is_lost", "never_votes"] {
+            scene.member(3)[field] = Value::Null;
+        }
         scene.member(3)["health"] = health;
         assert_eq!(scene.run(TWO, 100), []);
         assert_eq!(scene.run(&format!("{THREE}, 4=h4:7"), 1), [add(4, "h4:7")]);
