@@ -142,7 +142,8 @@ fn certified_address(
     if !is_announced || identity.covers(text) {
         return Ok(None);
     }
-    if lookup(own).is_ok_and(|found| listen.iter().all(|address| found.contains(address))) {
+    let leads_here = |found: Vec<_>| listen.iter().all(|it| it.port() != 0 && found.contains(it));
+    if lookup(own).is_ok_and(leads_here) {
         return Ok(Some(own.clone()));
     }
     Err(format!(

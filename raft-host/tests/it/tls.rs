@@ -76,15 +76,22 @@ fn added_members_reach_each_other_by_their_names() {
     assert_eq!(cluster.group(2).propose("a"), Ok(b"0".to_vec()));
 }
 
-/// Starts a lone host with the name `localhost` in `members`, and an IP address in `listen`.
+/// Starts a lone host with the address `own` in `members`, and an IP address in `listen`.
 /// Returns the name that it announces, and whether it has warned of that.
-fn announced_with(certified: &str, listen: &str, address: Option<&str>) -> (String, bool) {
+fn announced_with(
+    certified: &str,
+    own: &str,
+    listen: &str,
+    address: Option<&str>,
+) -> (String, bool) {
     let mut cluster = cluster();
     cluster.members = vec![1];
     let mut options = cluster.options(1);
     options.tls = Some(Authority::new(&cluster.folder).sign(1, certified));
-    options.listen = Some(listen.replace(":PORT", &cluster.addresses[&1].replace("localhost", "")));
+    let port = cluster.addresses[&1].replace("localhost", "");
+    options.listen = Some(listen.replace(":PORT", &port));
     options.address = address.map(str::to_owned);
+    options.members.insert(1, own.replace(":PORT", &port));
     cluster.start_with(1, &options);
     let announced = || cluster.group(1).status().members.first().map(|it| it.address.clone());
     wait_for("an address", || announced().is_some_and(|address| !address.is_empty()));
@@ -95,14 +102,15 @@ fn announced_with(certified: &str, listen: &str, address: Option<&str>) -> (Stri
 
 #[test]
 fn a_host_that_listens_on_an_ip_address_announces_what_its_certificate_covers() {
-    for (certified, listen, address, name, warns) in [
-        ("localhost", "127.0.0.1:PORT", None, "localhost", false),
-        ("127.0.0.1", "127.0.0.1:PORT", None, "127.0.0.1", false),
-        ("localhost", "127.0.0.1:PORT", Some("other:7"), "other", false),
+    for (certified, own, listen, address, name, warns) in [
+        ("localhost", "localhost:PORT", "127.0.0.1:PORT", None, "localhost", false),
+        ("127.0.0.1", "localhost:PORT", "127.0.0.1:PORT", None, "127.0.0.1", false),
+        ("localhost", "localhost:PORT", "127.0.0.1:PORT", Some("other:7"), "other", false),
         // The name leads to another port.
-        ("localhost", "127.0.0.1:0", None, "127.0.0.1", true),
+        ("localhost", "localhost:7", "127.0.0.1:PORT", None, "127.0.0.1", true),
+        ("localhost", "localhost:0", "127.0.0.1:0", None, "127.0.0.1", true),
     ] {
-        assert_eq!(announced_with(certified, listen, address), (name.to_owned(), warns));
+        assert_eq!(announced_with(certified, own, listen, address), (name.to_owned(), warns));
     }
 }
 
