@@ -1,6 +1,7 @@
 """Tests which hosts the example store waits for, with `STORE_MEMBERS` and `STORE_MEMBERS_FILE`."""
 
 import signal
+import time
 from typing import Any
 
 from processes import wait_until
@@ -10,6 +11,7 @@ INVALID_LISTS = (
     b"",
     b"1=localhost",
     b"1=localhost:7101 4=localhost:7104",
+    b"1=a:b:7101",
     b"0=localhost:7104",
     b"4=localhost:7104,4=localhost:7105",
     b"4=localhost:7104,5=localhost:7104",
@@ -18,13 +20,13 @@ INVALID_LISTS = (
 
 
 class Founders(Case):
-    def start(self, founders: str, listed: bytes | None) -> None:
+    def start(self, founders: str, listed: bytes | None, **more: str) -> None:
         path = self.folder / "members"
         path.unlink(missing_ok=True)
         if listed is not None:
             path.write_bytes(listed)
         env = {"STORE_MEMBERS": founders, "STORE_MEMBERS_FILE": str(path)}
-        self.cluster.start(1, "store-axum", 1, env=env)
+        self.cluster.start(1, "store-axum", 1, env=env | more)
 
     def stop(self) -> None:
         self.assertEqual(self.cluster.stop(1, signal=signal.SIGTERM), [0])
@@ -60,6 +62,18 @@ class Founders(Case):
             self.tool("ready", self.folder / "store-1", "--wait")
             self.stop()
         self.assertEqual(self.cluster.log().count("STORE_MEMBERS_FILE"), 2 * len(INVALID_LISTS) + 2)
+
+    def test_a_mistake_in_the_list_gives_a_member_no_other_address(self) -> None:
+        self.must("raftcore", "certs", "init", self.folder / "tls", "1=localhost")
+        settings = {"STORE_LISTEN": "0.0.0.0:7101", "STORE_TLS": str(self.folder / "tls")}
+        for listed in (b"1=localhost:7101", b"1=locahost:7101", b"1=localhost:7201"):
+            self.start("1=localhost:7101", listed, **settings)
+            self.tool("ready", self.folder / "store-1", "--wait")
+            # A host announces its address as soon as it has a leader.
+            time.sleep(1)
+            [member] = self.status()["groups"][0]["members"]
+            self.assertEqual(member["address"], "localhost:7101")
+            self.stop()
 
     def test_a_waiting_host_founds_nothing_after_a_restart_with_an_invalid_list(self) -> None:
         self.start("1=127.0.0.1:7101", b"4=127.0.0.1:7104")

@@ -2,6 +2,7 @@
 //! and comments after `#`.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::path::Path;
 
 type List = BTreeMap<u64, String>;
@@ -30,8 +31,11 @@ pub(crate) fn has_address(list: &List, address: &str) -> bool {
 fn host(entry: &str) -> Option<(u64, &str)> {
     let (id, address) = entry.split_once('=')?;
     let id = id.trim().parse().ok().filter(|id| (1..1 << 63).contains(id))?;
-    let (name, port) = address.trim().rsplit_once(':')?;
-    let is_name = name.chars().all(|c| c.is_alphanumeric() || "-._[:]%".contains(c));
-    let is_valid = is_name && !name.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0);
-    is_valid.then_some((id, address.trim()))
+    let address = address.trim();
+    let (name, port) = address.rsplit_once(':')?;
+    let is_name =
+        !name.is_empty() && name.chars().all(|c| c.is_alphanumeric() || "-._".contains(c));
+    let is_ip = address.parse::<SocketAddr>().is_ok();
+    let has_port = port.parse::<u16>().is_ok_and(|port| port > 0);
+    ((is_name || is_ip) && has_port).then_some((id, address))
 }

@@ -53,14 +53,22 @@ impl Settings {
 /// so founders that have lost their disks then wait for the later hosts, which have the data. The
 /// list alone would not do: after a move, three new hosts could found a second cluster.
 fn add_listed_hosts(options: &mut Options, path: &Path, folder: &Path) -> Result<(), String> {
-    match list::read(path) {
+    let has_started = folder.read_dir().is_ok_and(|mut files| files.next().is_some());
+    let list = list::read(path);
+    // A mistake in the list must not give a member another address. With an empty `address`, the
+    // host announces none, and keeps the one that its group knows.
+    let id = options.id;
+    if has_started && list.as_ref().ok().and_then(|it| it.get(&id)) != options.members.get(&id) {
+        options.address = Some(String::new());
+    }
+    match list {
         Ok(listed) => {
             options.members.retain(|_, address| !list::has_address(&listed, address));
             options.members.extend(listed);
         }
         Err(cause) => {
             let error = format!("STORE_MEMBERS_FILE: correct {}: {cause}", path.display());
-            if !folder.read_dir().is_ok_and(|mut files| files.next().is_some()) {
+            if !has_started {
                 return Err(error);
             }
             // A member must start whatever its list says. But the folder may also be that of an
