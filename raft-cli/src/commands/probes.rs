@@ -91,7 +91,8 @@ pub(crate) fn wait_safe_to_stop(arguments: &Arguments<'_>) -> Result<Output> {
     {
         if let Err(cause) = leave_if_unlisted(&mut running, arguments, list, began, &mut just_left)
         {
-            tell(&format!("This host does not leave: {}: {cause}.", list.display()));
+            let some = if just_left.is_empty() { "" } else { " all its groups" };
+            tell(&format!("This host does not leave{some}: {}: {cause}.", list.display()));
         }
         running.timeout = arguments.timeout().saturating_sub(began.elapsed()).max(POLL_INTERVAL);
     }

@@ -75,6 +75,14 @@ class Founders(Case):
             self.assertEqual(member["address"], "localhost:7101")
             self.stop()
 
+    def test_a_host_announces_the_new_address_that_it_listens_on(self) -> None:
+        folder = self.folder / "store-1"
+        self.start("1=127.0.0.1:7101", b"1=127.0.0.1:7101")
+        self.tool("ready", folder, "--wait")
+        self.stop()
+        self.start("1=127.0.0.1:7101", b"1=127.0.0.1:7201", STORE_LISTEN="127.0.0.1:7201")
+        wait_until("the move", lambda: ":7201" in self.tool("members", "list", folder))
+
     def test_a_waiting_host_founds_nothing_after_a_restart_with_an_invalid_list(self) -> None:
         self.start("1=127.0.0.1:7101", b"4=127.0.0.1:7104")
         self.assertEqual(self.awaited(), [4])
