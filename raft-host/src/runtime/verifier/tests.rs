@@ -134,6 +134,11 @@ fn a_named_host_that_answers_alone_stays_named() {
 }
 
 #[test]
+fn a_tie_beside_a_silent_member_is_reported_if_no_difference_is_known() {
+    assert_eq!(Fixture::new(3).check(&[1, 3], &[2]), Some(vec![1, 3]));
+}
+
+#[test]
 fn a_tie_beside_a_silent_member_names_no_further_host_for_a_known_difference() {
     let mut it = Fixture::new(3);
     it.check(&[3], &[]);
