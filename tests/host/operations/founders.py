@@ -65,22 +65,29 @@ class Founders(Case):
 
     def test_a_mistake_in_the_list_gives_a_member_no_other_address(self) -> None:
         self.must("raftcore", "certs", "init", self.folder / "tls", "1=localhost")
-        settings = {"STORE_LISTEN": "0.0.0.0:7101", "STORE_TLS": str(self.folder / "tls")}
-        for listed in (b"1=localhost:7101", b"1=locahost:7101", b"1=localhost:7201"):
-            self.start("1=localhost:7101", listed, **settings)
+        for listed, settings in (
+            (b"1=localhost:7101", {"STORE_LISTEN": "0.0.0.0:7101"}),
+            (b"1=locahost:7101", {"STORE_LISTEN": "0.0.0.0:7101"}),
+            (b"1=localhost:7201", {"STORE_LISTEN": "0.0.0.0:7101"}),
+            (b"1=localhost:7201", {"STORE_LISTEN": "0:7101"}),
+            (b"1=localhost:7201", {"STORE_LISTEN": "127.0.0.1:7101"}),
+            (b"1=127.0.0.1:7201", {}),
+        ):
+            self.start("1=localhost:7101", listed, STORE_TLS=str(self.folder / "tls"), **settings)
             self.tool("ready", self.folder / "store-1", "--wait")
             # A host announces its address as soon as it has a leader.
             time.sleep(1)
             [member] = self.status()["groups"][0]["members"]
-            self.assertEqual(member["address"], "localhost:7101")
+            self.assertEqual(member["address"], "localhost:7101", settings)
             self.stop()
 
-    def test_a_host_announces_the_new_address_that_it_listens_on(self) -> None:
+    def test_a_host_that_has_moved_gets_its_new_address_from_members_add(self) -> None:
         folder = self.folder / "store-1"
         self.start("1=127.0.0.1:7101", b"1=127.0.0.1:7101")
         self.tool("ready", folder, "--wait")
         self.stop()
         self.start("1=127.0.0.1:7101", b"1=127.0.0.1:7201", STORE_LISTEN="127.0.0.1:7201")
+        self.tool("members", "add", folder, 1, "127.0.0.1:7201")
         wait_until("the move", lambda: ":7201" in self.tool("members", "list", folder))
 
     def test_a_waiting_host_founds_nothing_after_a_restart_with_an_invalid_list(self) -> None:

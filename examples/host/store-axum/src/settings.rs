@@ -55,12 +55,11 @@ impl Settings {
 fn add_listed_hosts(options: &mut Options, path: &Path, folder: &Path) -> Result<(), String> {
     let has_started = folder.read_dir().is_ok_and(|mut files| files.next().is_some());
     let list = list::read(path);
-    // A host that listens on all interfaces announces its address in `members`. But a mistake in
-    // the list must not give a member another address. With an empty `address`, the host announces
-    // none, and keeps the one that its group knows.
+    // A mistake in the list must not give a member another address. With an empty `address`, the
+    // host announces none, and keeps the one that its group knows.
     let listed = list.as_ref().ok().and_then(|list| list.get(&options.id));
-    let is_unconfirmed = listed != options.members.get(&options.id);
-    if has_started && is_unconfirmed && options.listen.as_deref().is_some_and(is_all_interfaces) {
+    let is_confirmed = listed.is_some() && listed == options.members.get(&options.id);
+    if has_started && !is_confirmed {
         options.address = Some(String::new());
     }
     match list {
@@ -80,10 +79,6 @@ fn add_listed_hosts(options: &mut Options, path: &Path, folder: &Path) -> Result
         }
     }
     Ok(())
-}
-
-fn is_all_interfaces(listen: &str) -> bool {
-    ["0.0.0.0:", "[::]:", ":"].iter().any(|start| listen.trim().starts_with(start))
 }
 
 fn member(text: &str) -> Result<(u64, &str), String> {
