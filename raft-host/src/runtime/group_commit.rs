@@ -18,9 +18,9 @@ const MANY_WRITES: usize = 16;
 const SYNCS: u32 = 3;
 /// The longest wait after a large batch.
 const LONG_WAIT: Duration = Duration::from_millis(1);
-/// The longest wait after a small batch. It needs Linux's precise timers: Windows, for example,
-/// would round it up to a millisecond or more.
-const SHORT_WAIT: Duration = Duration::from_micros(if cfg!(target_os = "linux") { 100 } else { 0 });
+/// After a small batch, the wait is a quarter of the last sync, between this and `LONG_WAIT`. It
+/// needs Linux's precise timers: Windows, for example, would round it up to a millisecond or more.
+const SHORT_WAIT: Duration = Duration::from_micros(100);
 /// The maximum number of waits that a `Backoff` skips.
 const MAX_PAUSE: u32 = 255;
 
@@ -37,15 +37,17 @@ impl GroupCommit {
         let mut is_large = false;
         let have_come = calls.wait_for_writes(|completed| {
             is_large = completed >= MANY_WRITES;
-            self.limit(is_large).min(last_sync * SYNCS)
+            self.limit(is_large, last_sync).min(last_sync * SYNCS)
         });
         have_come.into_iter().for_each(|have_come| self.on_waited(is_large, have_come));
     }
 
-    const fn limit(&self, is_large: bool) -> Duration {
+    fn limit(&self, is_large: bool, last_sync: Duration) -> Duration {
         match is_large {
             true if self.large.pause == 0 => LONG_WAIT,
-            false if self.small.pause == 0 => SHORT_WAIT,
+            false if self.small.pause == 0 && cfg!(target_os = "linux") => {
+                (last_sync / 4).clamp(SHORT_WAIT, LONG_WAIT)
+            }
             _ => Duration::ZERO,
         }
     }
@@ -78,6 +80,10 @@ mod tests {
     use super::*;
     use crate::engine::{Ask, CommandKind, Request};
     use crate::runtime::calls::Call;
+
+    const fn on_linux(wait: Duration) -> Duration {
+        if cfg!(target_os = "linux") { wait } else { Duration::ZERO }
+    }
 
     fn write(calls: &Calls, count: usize) {
         let deadline = Duration::MAX;
@@ -136,7 +142,15 @@ mod tests {
             group_commit.wait(&calls, Duration::from_micros(1));
         }
         assert_eq!(waits, 11);
-        assert_eq!(group_commit.limit(false), SHORT_WAIT);
+        assert_eq!(group_commit.limit(false, Duration::ZERO), on_linux(SHORT_WAIT));
+    }
+
+    #[test]
+    fn a_few_writers_get_a_quarter_of_the_last_sync_within_limits() {
+        for (sync, wait) in [(200, 100), (2000, 500), (10_000, 1000)] {
+            let limit = GroupCommit::default().limit(false, Duration::from_micros(sync));
+            assert_eq!(limit, on_linux(Duration::from_micros(wait)));
+        }
     }
 
     #[test]
@@ -149,6 +163,6 @@ mod tests {
             group_commit.on_waited(false, random.u8(..3) == 0);
         }
         assert!(waits < 2000, "{waits} waits");
-        assert_eq!(group_commit.limit(true), LONG_WAIT);
+        assert_eq!(group_commit.limit(true, Duration::ZERO), LONG_WAIT);
     }
 }
