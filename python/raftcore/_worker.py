@@ -157,6 +157,9 @@ handlers.append(_after_exit_handlers)
 # the latest handler first, so ours is registered when the main thread returns. Python has no public
 # hook for that moment. This is the one of `ThreadPoolExecutor`, and it fails once that has passed.
 try:
+    # These hooks also run the latest first, and Ctrl-C skips the rest. So ours must be later than
+    # the one that waits for executors, which this import registers.
+    __import__("concurrent.futures.thread")
     vars(threading)["_register_atexit"](atexit.register, _stop_workers)
 except (KeyError, RuntimeError):
     atexit.register(_stop_workers)

@@ -120,6 +120,11 @@ class _Future(Future[_Result]):
             self.set_exception(error)
 
 
+def _is_held_here(condition: Any) -> bool:
+    """Whether this thread holds the lock of a `threading.Condition`, which has no public test."""
+    return bool(condition._is_owned())
+
+
 def _keep_default_executor(loop: asyncio.AbstractEventLoop) -> None:
     """Let the callbacks use `asyncio.to_thread` after the main thread has returned. Python then
     stops the loop's executor, and `set_default_executor` accepts no other kind."""
@@ -221,7 +226,8 @@ class Node:
         """Stop the node and wait for its thread. Raises StoppedError if the node had failed.
 
         Pending calls raise StoppedError. In a forked child, `close` does nothing, because the node
-        runs in the parent process.
+        runs in the parent process. If a signal handler has interrupted a call on the node or its
+        futures, `close` may return before the node has stopped: call it again afterwards.
         """
         if self._process != os.getpid():
             return
@@ -229,10 +235,15 @@ class Node:
             self._emit(None)
             return
         self._check_caller()
+        holds_lock = _is_held_here(self._calls)
         with self._calls:
             self._is_closed = True
             self._calls.notify_all()
+            holds_lock |= any(_is_held_here(future._condition) for future in self._pending)
         self._call_soon(self._set_stop)
+        if holds_lock:
+            # This is a signal handler, and the node's thread needs that lock before it can end.
+            return
         self._thread.join(_JOIN_SECONDS)
         if self._thread.is_alive():
             text = "a storage call, `apply`, `restore` or `snapshot` did not return"

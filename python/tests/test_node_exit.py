@@ -106,6 +106,35 @@ def test_callbacks_use_to_thread_after_the_main_thread(output):
     assert output(program) == "compacted True\n"
 
 
+def test_no_storage_call_runs_during_an_exit_handler_after_ctrl_c(output):
+    program = """
+    import signal, sys
+    def handler():
+        try:
+            node.propose(b"late").result()
+        except raftcore.StoppedError:
+            print("stopped")
+    def interrupt_the_exit():
+        import concurrent.futures.thread as executors
+        while not executors._shutdown:
+            time.sleep(0.01)
+        while not interrupted:
+            signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
+            time.sleep(0.1)
+    def interrupt(*_):
+        if not interrupted:
+            interrupted.append(True)
+            raise KeyboardInterrupt
+    node, interrupted = start(Own()), []
+    atexit.register(handler)
+    signal.signal(signal.SIGINT, interrupt)
+    sys.unraisablehook = id
+    from concurrent.futures import ThreadPoolExecutor
+    ThreadPoolExecutor().submit(interrupt_the_exit)
+    """
+    assert output(program) == "stopped\n"
+
+
 def test_no_storage_call_runs_during_an_exit_handler(output):
     program = """
     def persist(ready):

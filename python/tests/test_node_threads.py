@@ -49,6 +49,16 @@ def test_cancelling_a_waiting_read_wakes_those_who_wait_for_it():
             read.result()
 
 
+@pytest.mark.parametrize("lock_of", [lambda node, _: node._calls, lambda _, read: read._condition])
+def test_close_returns_if_a_signal_handler_has_interrupted_a_lock_holder(lock_of):
+    with single(storage=raft.MemoryStorage(voters=[1, 2]), kind=Node) as node:
+        read = node.read_index()
+        with lock_of(node, read):
+            node.close()
+        assert isinstance(read.exception(60), raft.StoppedError)
+    assert not node._thread.is_alive()
+
+
 def test_closing_completes_every_future():
     with single(storage=raft.MemoryStorage(voters=[1, 2]), kind=Node) as node:
         reads = [node.read_index() for _ in range(100)]
