@@ -100,7 +100,9 @@ def paths(plain: Any, defaults: Any = None, path: str = "") -> Iterator[tuple[st
     if plain.__class__ is dict:
         for key, item in plain.items():
             if key not in own:
-                yield from paths(item, inner.get(key), f"{path}.{key}")
+                # A tuple is no field's name, and may stand for a frozenset.
+                step = "[...]" if key.__class__ is tuple else f".{key}"
+                yield from paths(item, inner.get(key), path + step)
     elif plain.__class__ in (list, tuple):
         for at, item in enumerate(plain):
             yield from paths(item, inner.get(at), f"{path}[...]")

@@ -12,9 +12,11 @@ from typing import Any
 
 from .annotated import from_plain, paths, to_plain
 from .classes import Classes
+from .codec import IS_COMMAND
 from .compare import check_equal
 from .parts import _CONTAINERS, _SIMPLE, is_model, parts
 from .records import record_of, varying_default
+from .sorted_sets import with_sorted_sets
 from .unvalidated import accepted
 
 #: Stands in for items 0 to 2 if they would not give the value back. Release 0.1.2 then stops with
@@ -31,6 +33,8 @@ def write(name: str, value: object) -> list[Any]:
         # A default need not fit its field's annotation, as in `due: date = None`.
         fields = _without_defaults(value, fields)
         check_equal(value, validated(value.__class__, fields, unset))
+    if IS_COMMAND.get():
+        fields = with_sorted_sets(value, fields, lambda it: validated(value.__class__, it, unset))
     return [name, fields, unset]
 
 

@@ -17,6 +17,7 @@ from ..classes import Classes, is_leaf
 from ..compare import Constant, check_identical, is_identical
 from ..parts import _CONTAINERS, _IMMUTABLE, _SIMPLE, caches_of, path_to
 from ..records import Record, adapter, record_of
+from ..sorted_sets import sorted_items, with_sorted_sets
 from ..unvalidated import accepted
 from .nodes import FACTORIES, LEAF_MODULES, LEAVES, MAPPINGS, SEQUENCES
 from .reader import read
@@ -102,7 +103,8 @@ class _Writer:
         kind: Any = value.__class__
         name = kind.__name__
         if SEQUENCES.get(name) is kind:
-            return [name, getattr(value, "maxlen", None), *map(self.item, value)]
+            items = sorted_items(value) if self._is_command and kind in (set, frozenset) else value
+            return [name, getattr(value, "maxlen", None), *map(self.item, items)]
         if MAPPINGS.get(name) is kind:
             factory = self._factory(value) if kind is defaultdict else None
             return [name, factory, *(self.item(it) for pair in value.items() for it in pair)]
@@ -165,6 +167,8 @@ class _Writer:
         names = sorted(value.model_fields_set) if record.is_model else None
         if hidden:
             self.needs_check = True
+            if self._is_command:
+                plain = with_sorted_sets(value, plain, partial(accepted, record.kind))
             return [*node, names, None, hidden, plain]
         return [*node, names, self.item(value.__pydantic_extra__)] if record.is_model else node
 

@@ -1,0 +1,116 @@
+"""A typed command with sets has the same bytes in every process, as `propose_once` needs."""
+
+import enum
+import os
+import subprocess
+import sys
+from collections import deque
+from dataclasses import dataclass, field
+from datetime import date
+from pathlib import Path
+from typing import Annotated, NamedTuple
+
+import attrs
+import msgspec
+import pydantic
+import pytest
+
+from raftcore.codecs import MsgspecCodec
+
+WORDS = frozenset(f"word {number}" for number in range(20))
+Right = enum.Enum("Right", "READ WRITE DELETE ADMIN SHARE")
+
+
+@dataclass(frozen=True)
+class Team:
+    names: frozenset[str]
+
+
+class Pair(NamedTuple):
+    number: int
+    words: set[str]
+
+
+class Tagged(msgspec.Struct, tag=True, array_like=True):
+    number: int
+    words: set[str]
+
+
+class Renamed(msgspec.Struct, rename="upper"):
+    by_team: dict[frozenset[str], set[str | int | None]]
+
+
+@attrs.frozen
+class Foreign:
+    words: frozenset[str]
+
+
+@dataclass
+class Nested:
+    teams: set[Team]
+    groups: list[frozenset[frozenset[str]]]
+    days: set[tuple[date, str]]
+    others: tuple[Pair, Tagged, Renamed, Foreign]
+    usual: frozenset[str] = WORDS
+
+
+@dataclass
+class Unfit:
+    teams: set[Team]
+    due: date = None
+    usual: set[str] = field(default_factory=lambda: set(WORDS))
+
+
+class Model(pydantic.BaseModel):
+    rights: set[Right]
+    queue: deque[pydantic.RootModel[set[str]]]
+    masked: Annotated[
+        set[str],
+        pydantic.PlainSerializer(lambda words: [it[::-1] for it in words]),
+        pydantic.BeforeValidator(lambda it: it if type(it) is set else [w[::-1] for w in it]),
+    ]
+
+
+class Span(pydantic.BaseModel):
+    numbers: Annotated[
+        set[int],
+        pydantic.PlainSerializer(lambda numbers: [min(numbers), max(numbers)]),
+        pydantic.BeforeValidator(lambda it: it if type(it) is set else range(it[0], it[1] + 1)),
+    ]
+
+
+CODEC = MsgspecCodec(Team, Nested, Unfit, Model, Span)
+
+
+def commands():
+    groups = frozenset(WORDS - {word} for word in WORDS)
+    teams, words = set(map(Team, groups)), set(WORDS)
+    others = Pair(1, words), Tagged(1, words), Renamed({WORDS: {*words, 1, None}}), Foreign(WORDS)
+    return [
+        Team(WORDS),
+        Nested(teams, [groups], {(date.min, word) for word in WORDS}, others),
+        Unfit(teams),
+        Model(rights=set(Right), queue=deque([words]), masked=words),
+        Span(numbers={9, 10}),
+    ]
+
+
+def encoded(form=None):
+    return [CODEC._encode_checked(command, True, form) for command in commands()]
+
+
+@pytest.mark.parametrize("form", [None, "exact", "annotated"])
+def test_a_command_with_sets_is_the_same_with_another_hash_seed(form):
+    seed = "2" if os.environ.get("PYTHONHASHSEED") == "1" else "1"
+    program = f"import {__name__} as tests; print(*tests.encoded({form!r}), sep='\\n')"
+    environment = {**os.environ, "PYTHONHASHSEED": seed}
+    command, here = [sys.executable, "-c", program], Path(__file__).parent
+    printed = subprocess.check_output(command, cwd=here, env=environment, text=True, timeout=120)
+    for line, plain in zip(printed.splitlines(), encoded(form), strict=True):
+        is_same = line == str(plain)
+        assert is_same, plain[0]
+    assert list(map(CODEC.decode, encoded(form))) == commands()
+
+
+def test_the_sorted_form_for_release_0_1_2_gives_the_command_back():
+    assert [CODEC.decode(plain[:3]) for plain in encoded()] == commands()
