@@ -1,14 +1,18 @@
 """`share` and `connect` with a real host: values, errors, the socket, forks and bad clients."""
 
 import asyncio
+import os
 import random
+import select
+import signal
 import socket
+import string
 import sys
 import threading
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, make_dataclass
 from decimal import Decimal
 from pathlib import Path
 
@@ -81,7 +85,8 @@ def test_values_arrive_unchanged(shared, client):
 
 
 def test_request_id_is_common_to_owner_and_client(shared, client):
-    id, command = uuid.UUID(int=7), [Pay(Decimal(1), frozenset("a"))] * 2
+    id = uuid.UUID(int=7)
+    command = [Pay(Decimal(1)), Pay(Decimal(1), frozenset(string.printable))] * 2
     assert shared.propose_once(id, command) == client.propose_once(id, command)
     assert client.read("since") == [command]
 
@@ -125,6 +130,20 @@ def test_client_without_codec_learns_that_its_command_was_applied(socket_path):
     error = pytest.raises(TypeError, match=r"was applied, but .* codec")
     with sharing(Paying(), socket_path), raft.connect(socket_path, timeout=120) as client, error:
         client.propose(1)
+
+
+def test_client_with_older_classes_is_told_so(shared, socket_path):
+    shared.propose(Pay(Decimal(1), frozenset("a")))
+    older = MsgspecCodec(make_dataclass("Pay", [("amount", Decimal)]))
+    error = pytest.raises(TypeError, match=r"no field `tags`: restart .* same classes")
+    with raft.connect(socket_path, codec=older, timeout=120) as client, error:
+        client.read("since")
+
+
+def test_calls_work_without_poll_as_under_eventlet(shared, client, monkeypatch):
+    monkeypatch.delattr(select, "poll")
+    values = [1, bytes(4 << 20), 2]
+    assert [client.propose(value) for value in values] == values
 
 
 def test_wrong_reads_name_their_cause(shared, client):
@@ -343,3 +362,34 @@ def test_forked_child_uses_the_connection_and_keeps_no_dead_owner_alive(socket_p
         parent.wait()
         with sharing(Machine(), socket_path):
             assert client.propose(2) == 2
+
+
+PAUSED_OWNER = """
+import sys, raftcore
+class Log(raftcore.ReplicatedObject):
+    commands = ()
+    def apply(self, command, at):
+        self.commands += (command,)
+host = raftcore.Host("paused", id=1, members={1: sys.argv[2]}, first_start="found", timeout=120)
+group = host.group(Log())
+with raftcore.share(group, sys.argv[1]):
+    input()
+print(group.read(lambda log: log.commands), flush=True)
+"""
+
+
+@pytest.mark.parametrize("is_socket_copied", [False, True])
+def test_paused_owner_drops_a_command_whose_client_gave_up(socket_path, is_socket_copied):
+    command = (sys.executable, "-c", PAUSED_OWNER, socket_path, free_addresses(1)[1])
+    with ExitStack() as stack:
+        paused = stack.enter_context(processes.Process(*command, folder=socket_path.parent))
+        client = stack.enter_context(raft.connect(socket_path, timeout=120))
+        client.propose("first")
+        if is_socket_copied:  # as in a forked child
+            stack.enter_context(client._client._idle[0][1].dup())
+        paused.send_signal(signal.SIGSTOP)
+        os.waitpid(paused.pid, os.WUNTRACED)
+        with pytest.raises(raft.OutcomeUnknown):
+            client.propose_once("id", "expired", timeout=1)
+        paused.send_signal(signal.SIGCONT)
+        assert paused.ask("close") == "('first',)"

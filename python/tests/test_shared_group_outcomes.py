@@ -18,6 +18,7 @@ from raftcore import NotAccepted, OutcomeUnknown, Rejected, StoppedError, UsageE
 from raftcore._host.sharing import calls, sockets, wire
 
 PROPOSE, ONCE, READ = ("propose", 1), ("propose_once", "id", 1), ("read", "count")
+WAIT, STATUS = ("wait_for_newer", 0), ("status",)
 LARGE = ("propose", bytes(4 << 20))
 REUSED = UsageError()
 REUSED.is_request_id_reused = True
@@ -33,7 +34,7 @@ def owners(socket_path, monkeypatch):
         if step == "dies unready":
             return
         link.sendall(b"220 another program" if step == "is foreign" else wire.frame(wire.GREETING))
-        link.recv(999)
+        request = link.recv(999)
         if step in ("dies for good", "hangs"):
             clock.lead = 999
         link.shutdown(socket.SHUT_RD)
@@ -43,9 +44,12 @@ def owners(socket_path, monkeypatch):
         if step == "is interrupted":
             signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
             return link.dup()
+        if step == "is old":
+            link.sendall(wire.frame((wire.describe_error(TypeError()), b"")))
         if step == "answers" or isinstance(step, Exception):
             error = None if step == "answers" else wire.describe_error(step)
-            link.sendall(wire.frame((error, b"result")))
+            index = wire.parse(bytearray(request), None)[4:]
+            link.sendall(wire.frame((error, b"7" if index else b"result", *index)))
 
     def accept(listener, step):
         with listener.accept()[0] as link, suppress(BrokenPipeError):
@@ -100,6 +104,11 @@ def awaited(path, name, *arguments, timeout=120):
         (ONCE, [OutcomeUnknown(), StoppedError()], OutcomeUnknown),
         (READ, ["dies", "answers"], b"result"),
         (READ, ["dies for good"], NotAccepted),
+        (WAIT, [NotAccepted(), "dies", OutcomeUnknown(), NotAccepted(), "answers"], 7),
+        (WAIT, [OutcomeUnknown(), StoppedError()], StoppedError),
+        (WAIT, ["dies", "dies for good"], NotAccepted),
+        (WAIT, ["is old"], UsageError),
+        (STATUS, ["hangs"], NotAccepted),
     ],
 )
 def test_outcome_is_true_for_all_attempts(owners, socket_path, run, call, steps, outcome):
@@ -117,6 +126,13 @@ def test_absent_owner_is_awaited_until_the_timeout(socket_path, run):
     with pytest.raises(NotAccepted, match="shares the group"):
         run(socket_path, *PROPOSE, timeout=0.1)
     assert time.monotonic() - began >= 0.1
+
+
+@pytest.mark.parametrize("run", [blocking, awaited])
+def test_call_without_a_quorum_never_has_an_unknown_outcome(owners, socket_path, run):
+    unknown = OutcomeUnknown("the outcome is unknown: the disk hangs")
+    with owners(unknown), pytest.raises(NotAccepted, match=r"^not accepted: the disk hangs"):
+        run(socket_path, *WAIT, timeout=0)
 
 
 def test_repetition_without_a_free_descriptor_is_unknown(owners, socket_path, monkeypatch):

@@ -4,8 +4,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Annotated, Any
 
-from fastapi import FastAPI, Header, Request
-from fastapi.responses import JSONResponse
+from fastapi import FastAPI, Header, Path, Request
+from fastapi.responses import JSONResponse, PlainTextResponse, Response
 from guestbook import SOCKET, status_of
 from owner import standing_by
 
@@ -24,10 +24,28 @@ app = FastAPI(lifespan=lifespan)
 guestbook = aio.connect(SOCKET)
 
 
+@app.get("/readyz")
+async def ready() -> Response:
+    status = await guestbook.status(timeout=1)
+    code = 200 if status.is_ready else 503
+    return Response(status.to_json(), code, media_type="application/json")
+    # ANCHOR_END: app
+
+
+@app.get("/metrics")
+async def metrics() -> Response:
+    return PlainTextResponse(await guestbook.metrics(), media_type="text/plain; version=0.0.4")
+
+
+@app.get("/after/{known:int}")
+async def long_poll(known: Annotated[int, Path(lt=2**64)]) -> Any:
+    index = await guestbook.wait_for_newer(known)
+    return {"index": index, "names": await guestbook.local(index).read("starting_with", "")}
+
+
 @app.get("/{prefix:path}")
 async def guests(prefix: str) -> Any:
     return await guestbook.read("starting_with", prefix)
-    # ANCHOR_END: app
 
 
 @app.post("/{name:path}")

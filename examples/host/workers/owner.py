@@ -23,9 +23,12 @@ log.setLevel(logging.INFO)
 # ANCHOR: host
 @contextmanager
 def hosting() -> Iterator[None]:
-    with raftcore.Host(FOLDER, id=ID, members=MEMBERS, verify_interval=60) as host:
+    # A takeover replays the log since the last snapshot, so keep that short.
+    with raftcore.Host(
+        FOLDER, id=ID, members=MEMBERS, verify_interval=60, snapshot_entries=10_000
+    ) as host:
         group = host.group(Guestbook())
-        with raftcore.share(group, SOCKET), group.lead(partial(report, group)):
+        with raftcore.share(group, SOCKET, host), group.lead(partial(report, group)):
             log.info("has the host")
             yield
 

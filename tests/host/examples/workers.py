@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Runs examples/host/workers on three hosts under gunicorn and uvicorn. While clients write, it
-kills owners, other workers and leaders, and reloads the servers.
+kills owners, other workers and leaders, and reloads the servers. It does the same under long polls.
 
 Run tools/python-env first. Options such as `-k uvicorn` are passed to unittest.
 """
@@ -65,6 +65,56 @@ class Workers(ClusterTest):
             answer = request([self.servers[1]], "POST", "/ann", Idempotency_Key=place)
             self.assertEqual(answer, (200, place))
             self.assertEqual(self.cluster.stop("host", signal=signal.SIGTERM), [0])
+
+    def test_gunicorn_serves_long_polls_from_all_workers_through_takeovers(self) -> None:
+        self.start(1, f"{GUNICORN} --access-logfile polls --access-logformat %(p)s%(U)s:%(s)s")
+        for id in IDS[1:]:
+            self.start(id, f"{GUNICORN} --workers 1")
+        self.names: list[str] = []
+        # Each watcher occupies one of the four workers, and has the names that it has last seen.
+        self.watchers: list[list[str]] = [[] for _ in range(4)]
+        with ThreadPoolExecutor(len(self.watchers)) as pool:
+            self.clients = [pool.submit(self.watch, names) for names in self.watchers]
+            try:
+                self.change_under_takeovers()
+            finally:
+                self.is_over.set()
+                self.kill_server(1)
+        for client in self.clients:
+            client.result()
+
+    def test_workers_serve_health_and_local_reads_on_a_new_owner_without_a_quorum(self) -> None:
+        self.members = self.members.rpartition(",")[0]
+        self.start(1, GUNICORN)
+        self.start(2, UVICORN)
+        self.assertEqual(request([self.servers[1]], "POST", "/ann", Idempotency_Key=1), (200, "1"))
+        for id in (1, 2):
+            self.assertEqual(request([self.servers[id]], "GET", "/readyz")[0], 200)
+            self.assertEqual(request([self.servers[id]], "GET", "/"), (200, '["ann"]'))
+        for id in (1, 2):
+            self.cluster.stop(id, signal=signal.SIGTERM)
+        for id, command in ((1, GUNICORN), (2, UVICORN)):
+            self.start(id, command)
+            self.assertIn("raftcore_host_term", request([self.servers[id]], "GET", "/metrics")[1])
+            status, body = self.get(id, "/readyz")
+            self.assertEqual((status, json.loads(body)["is_ready"]), (503, False))
+            _, body = request([self.servers[id]], "GET", "/after/0")
+            self.assertEqual(json.loads(body)["names"], ["ann"])
+            self.kill_server(id)
+
+    def change_under_takeovers(self) -> None:
+        for _ in range(3):
+            self.change_until_all_workers_have_answered()
+            owner = wait_until("an owner", lambda: self.workers(1, "has the host"))[-1]
+            os.kill(owner, signal.SIGKILL)
+            self.change()
+        old = set(self.workers(1, "stands by"))
+        self.cluster[1].send_signal(signal.SIGHUP)
+        wait_until(
+            "the reload", lambda: self.change() and old.isdisjoint(self.workers(1, "stands"))
+        )
+        self.change_until_all_workers_have_answered()
+        self.assertGreaterEqual(self.cluster.log(1).count("has the host"), 5)
 
     def check_under_faults(self, command: str) -> None:
         for id in IDS:
@@ -175,14 +225,60 @@ class Workers(ClusterTest):
             elif response.status == 503:
                 self.refused.add(name)
 
+    def get(self, id: int, path: str) -> tuple[int, str]:
+        with closing(
+            http.client.HTTPConnection(self.servers[id], timeout=PATIENCE_SECONDS)
+        ) as link:
+            link.request("GET", path)
+            response = link.getresponse()
+            return response.status, response.read().decode()
+
+    def watch(self, names: list[str]) -> None:
+        index = 0
+        while not self.is_over.wait(0.01):
+            with suppress(OSError, http.client.HTTPException):
+                status, body = self.get(1, f"/after/{index}")
+                self.assertIn(status, (200, 503))
+                if status == 200:
+                    answer = json.loads(body)
+                    self.assertGreater(answer["index"], index)
+                    self.assertEqual(answer["names"][: len(names)], names)
+                    index = answer["index"]
+                    names[:] = answer["names"]
+
+    def change(self) -> bool:
+        """Writes a name on another host. No later write helps a watcher that misses it."""
+        name = f"guest-{len(self.names)}"
+        status, body = request([self.servers[2]], "POST", f"/{name}", Idempotency_Key=name)
+        self.assertEqual(status, 200, body)
+        self.names.append(name)
+
+        def have_all_seen_it() -> bool:
+            self.check_clients()
+            return all(names == self.names for names in self.watchers)
+
+        return wait_until(f"{name} at all watchers", have_all_seen_it)
+
+    def change_until_all_workers_have_answered(self) -> None:
+        def have_all_answered() -> bool:
+            self.change()
+            polls = (self.cluster.folder / "polls").read_text()
+            answered = set(map(int, re.findall(r"<(\d+)>/after/\d+:200", polls)))
+            return len(answered.intersection(self.workers(1, "stands by"))) == len(self.watchers)
+
+        wait_until("long polls from all workers", have_all_answered)
+
+    def check_clients(self) -> None:
+        for client in self.clients:
+            if client.done():
+                client.result()
+
     def wait_for_writes(self) -> None:
         """Waits until each client has ten more acknowledged writes."""
         before = len(self.places)
 
         def have_all_written() -> bool:
-            for client in self.clients:
-                if client.done():
-                    client.result()
+            self.check_clients()
             counts = Counter(name.rpartition("-")[0] for name in list(self.places)[before:])
             return len(counts) == len(self.clients) and min(counts.values()) >= 10
 

@@ -6,13 +6,17 @@ import asyncio
 import os
 import threading
 import time
+from collections import defaultdict
 from contextlib import closing
 from typing import Any, Self
 from uuid import UUID
 
 from ..._errors import NotAccepted
+from ..native import GroupStatus
 from ..typed.codec import Codec
+from . import wire
 from .calls import Call, Client, Wait
+from .local_calls import LocalCall, checked_index, read_call
 
 # Each call in progress takes a thread and a file descriptor of the owner.
 MAX_CALLS = 32
@@ -28,11 +32,14 @@ def connect(
 class Connection:
     """The asyncio version of `raftcore.Connection`. A cancelled call may still take effect.
 
-    Up to 32 calls of an event loop are in progress at once, and the others wait for their turn.
+    Up to 32 commands and linearizable reads of an event loop are in progress at once, and the
+    others wait for their turn. Each other method has its own 32 turns, and `wait_for_newer` needs
+    none. Concurrent commands have no order: await one before you start another that depends on it.
     """
 
     def __init__(self, client: Client) -> None:
         self._client = client
+        self._min_index: int | None = None
         self._thread = threading.local()
 
     async def propose(self, command: Any, *, timeout: float | None = None) -> Any:
@@ -49,7 +56,31 @@ class Connection:
         self, method: str, /, *args: Any, timeout: float | None = None, **kwargs: Any
     ) -> Any:
         """Call the state machine's public method of this name, and return a copy of its result."""
-        return await self._run(Call(self._client, "read", method, (args, kwargs), timeout))
+        call = read_call(self._client, self._min_index, method, (args, kwargs), timeout)
+        return await self._run(call)
+
+    def local(self, min_index: int | None = None) -> Connection:
+        """Return a handle of this connection whose `read` needs no quorum. It is not awaited."""
+        handle = Connection(self._client)
+        handle._min_index = 0 if min_index is None else checked_index("min_index", min_index)
+        handle._thread = self._thread
+        return handle
+
+    async def index(self, *, timeout: float | None = None) -> int:
+        """Return the `at.index` of the last command that the owner has applied."""
+        return int(await self._run(LocalCall(self._client, "index", timeout)))
+
+    async def wait_for_newer(self, index: int, *, timeout: float | None = None) -> int:
+        """Wait until the owner has applied a command after `index`, and return the new index."""
+        return int(await _finish(LocalCall(self._client, "wait_for_newer", timeout, index)))
+
+    async def status(self, *, timeout: float | None = None) -> GroupStatus:
+        """Return the owner's view of the group."""
+        return wire.rebuild_status(await self._run(LocalCall(self._client, "status", timeout)))
+
+    async def metrics(self, *, timeout: float | None = None) -> str:
+        """Return the owner's `Host.metrics`. Raises UsageError unless `share` was given `host`."""
+        return str(await self._run(LocalCall(self._client, "metrics", timeout)))
 
     async def close(self) -> None:
         """Close the connection in this process. Later calls raise ClosedError."""
@@ -62,30 +93,37 @@ class Connection:
         await self.close()
 
     async def _run(self, call: Call) -> Any:
-        turns = await self._take_turn(call.deadline)
+        turns = await self._take_turn(call)
         try:
-            with closing(call.run()) as steps:
-                while True:
-                    await _wait(next(steps))
-        except StopIteration as end:
-            return end.value
+            return await _finish(call)
         finally:
             turns.release()
 
-    async def _take_turn(self, deadline: float) -> asyncio.Semaphore:
+    async def _take_turn(self, call: Call) -> asyncio.Semaphore:
         # A semaphore belongs to one event loop, but the connection does not.
         loop = asyncio.get_running_loop()
         if getattr(self._thread, "loop", None) is not loop:
             self._thread.loop = loop
-            self._thread.turns = asyncio.Semaphore(MAX_CALLS)
-        turns: asyncio.Semaphore = self._thread.turns
+            self._thread.turns = defaultdict[str, Any](lambda: asyncio.Semaphore(MAX_CALLS))
+        # Calls that wait for a quorum must not hold up a local read or a health check.
+        queue = call.name if isinstance(call, LocalCall) else "quorum"
+        turns: asyncio.Semaphore = self._thread.turns[queue]
         try:
-            async with asyncio.timeout(deadline - time.monotonic()):
+            async with asyncio.timeout(call.deadline - time.monotonic()):
                 await turns.acquire()
         except TimeoutError:
             text = f"not accepted: earlier calls still wait for the owner of {self._client.path}"
             raise NotAccepted(text) from None
         return turns
+
+
+async def _finish(call: Call) -> Any:
+    try:
+        with closing(call.run()) as steps:
+            while True:
+                await _wait(next(steps))
+    except StopIteration as end:
+        return end.value
 
 
 async def _wait(wait: Wait) -> None:

@@ -9,10 +9,11 @@ from typing import Any, Self
 from uuid import UUID
 
 from ..._errors import ForkedError, ReentryError
-from ..native import _is_in_callback
+from ..native import GroupStatus, _is_in_callback
 from ..typed.codec import Codec
-from . import sockets
+from . import sockets, wire
 from .calls import Call, Client
+from .local_calls import LocalCall, checked_index, read_call
 
 
 def connect(
@@ -36,8 +37,9 @@ class Connection:
 
     __module__ = "raftcore"
 
-    def __init__(self, client: Client) -> None:
+    def __init__(self, client: Client, min_index: int | None = None) -> None:
         self._client = client
+        self._min_index = min_index
 
     def propose(self, command: Any, *, timeout: float | None = None) -> Any:
         """Replicate a command, and return the result of `apply`."""
@@ -56,7 +58,31 @@ class Connection:
         The read is linearizable. The method must not change the state. Its exceptions arrive as the
         text of a RuntimeError, except for those of raftcore, TypeError and ValueError.
         """
-        return _run(Call(self._client, "read", method, (args, kwargs), timeout))
+        return _run(read_call(self._client, self._min_index, method, (args, kwargs), timeout))
+
+    def local(self, min_index: int | None = None) -> Connection:
+        """Return a handle of this connection whose `read` needs no quorum, and may return stale
+        data. It waits until the owner has applied `min_index`. Closing one handle closes both."""
+        index = 0 if min_index is None else checked_index("min_index", min_index)
+        return Connection(self._client, index)
+
+    def index(self, *, timeout: float | None = None) -> int:
+        """Return the `at.index` of the last command that the owner has applied. A new owner can
+        report a lower one until it has caught up."""
+        return int(_run(LocalCall(self._client, "index", timeout)))
+
+    def wait_for_newer(self, index: int, *, timeout: float | None = None) -> int:
+        """Wait until the owner has applied a command after `index`, and return the new index. The
+        wait continues with the next owner. Raises NotAccepted on timeout."""
+        return int(_run(LocalCall(self._client, "wait_for_newer", timeout, index)))
+
+    def status(self, *, timeout: float | None = None) -> GroupStatus:
+        """Return the owner's view of the group."""
+        return wire.rebuild_status(_run(LocalCall(self._client, "status", timeout)))
+
+    def metrics(self, *, timeout: float | None = None) -> str:
+        """Return the owner's `Host.metrics`. Raises UsageError unless `share` was given `host`."""
+        return str(_run(LocalCall(self._client, "metrics", timeout)))
 
     def close(self) -> None:
         """Close the connection in this process. Later calls raise ClosedError."""

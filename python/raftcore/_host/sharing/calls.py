@@ -82,8 +82,8 @@ class Call:
         self, client: Client, name: str, key: object, value: object, timeout: float | None
     ) -> None:
         self.deadline = time.monotonic() + _seconds(timeout, client.timeout)
+        self.name = name
         self._client = client
-        self._name = name
         self._key = _checked_key(name, key)
         self._data = wire.encode_value(value, client.codec)
         # The number of attempts that were sent completely, and that the owner has not refused.
@@ -91,6 +91,7 @@ class Call:
 
     def run(self) -> Steps:
         while True:
+            next_attempt = time.monotonic() + PAUSE_SECONDS
             try:
                 error, data = yield from self._attempt()
             except (ConnectionError, FileNotFoundError, BlockingIOError) as lost:
@@ -106,13 +107,14 @@ class Call:
                     raise Rejected(self._decode(data, "rejected"))
                 if not isinstance(error, OutcomeUnknown):
                     self._in_doubt -= 1
-                    if not (isinstance(error, StoppedError) and "host is closed" in str(error)):
+                    if isinstance(error, StoppedError) and "host is closed" in str(error):
+                        error = self._without_owner(error)
+                    elif not (isinstance(error, NotAccepted) and self.name == "wait_for_newer"):
                         raise self._true_error(error)
-                    error = self._without_owner(error)
-            left = self.deadline - time.monotonic()
-            if left <= 0 or (self._in_doubt and self._name == "propose"):
+            now = time.monotonic()
+            if now >= self.deadline or (self._in_doubt and self.name == "propose"):
                 raise self._true_error(error)
-            yield Wait(min(left, PAUSE_SECONDS))
+            yield Wait(max(0, min(self.deadline, next_attempt) - now))
 
     def _without_owner(self, reason: Exception) -> NotAccepted:
         return NotAccepted(
@@ -122,7 +124,7 @@ class Call:
 
     def _true_error(self, error: Exception) -> Exception:
         """Turn the error of the last attempt into that of the whole call."""
-        if not self._in_doubt or self._name == "read" or isinstance(error, OutcomeUnknown):
+        if not self._in_doubt or self.name == "read" or isinstance(error, OutcomeUnknown):
             return error
         unknown = OutcomeUnknown(
             "the outcome is unknown: the command was sent, so repeat it only if it has a request "
@@ -136,9 +138,11 @@ class Call:
         try:
             return _decode(data, codec=self._client.codec)
         except TypeError as error:
-            start = "" if self._name == "read" else f"the command was {outcome}, but "
-            text = "the answer cannot be decoded: pass the state machine's codec to `connect`"
-            raise TypeError(start + text) from error
+            start = "" if self.name == "read" else f"the command was {outcome}, but "
+            cure = "pass the state machine's codec to `connect`"
+            if self._client.codec is not None:
+                cure = f"{error}: restart this process with the same classes as the owner"
+            raise TypeError(f"{start}the answer cannot be decoded: {cure}") from error
 
     def _attempt(self) -> Steps:
         if self._client.is_closed:
@@ -150,11 +154,18 @@ class Call:
                 yield from self._connect(link)
             yield from self._send(link)
             self._in_doubt += 1
-            description, data = yield from self._receive(link, None)
+            reply = yield from self._receive(link, None)
         except BaseException:
             link.close()
             raise
         self._client.give_back(link)
+        return self._outcome(reply)
+
+    def _request(self, timeout: float) -> tuple[Any, ...]:
+        return self.name, self._key, self._data, timeout
+
+    def _outcome(self, reply: tuple[Any, ...]) -> tuple[Exception | None, bytes]:
+        description, data = reply
         return wire.rebuild_error(description) if description else None, data
 
     def _connect(self, link: socket.socket) -> Steps:
@@ -171,7 +182,7 @@ class Call:
 
     def _send(self, link: socket.socket) -> Steps:
         timeout = max(0, self.deadline - time.monotonic())
-        rest = memoryview(wire.frame((self._name, self._key, self._data, timeout)))
+        rest = memoryview(wire.frame(self._request(timeout)))
         if len(rest) > wire.MAX_REQUEST_BYTES:
             raise UsageError(f"the call has {len(rest)} bytes, which is over the limit: split it")
         while rest:
@@ -196,6 +207,9 @@ class Call:
     def _wait_for(self, link: socket.socket, *, to_write: bool) -> Wait:
         left = self.deadline + GRACE_SECONDS - time.monotonic()
         if left <= 0:
+            # The owner must see us hang up, even if a forked child has a copy of the socket.
+            with suppress(OSError):
+                link.shutdown(socket.SHUT_RDWR)
             raise ConnectionError("timed out")
         # Wake up regularly: `poll` misses a Ctrl-C that another thread has received.
         return Wait(min(left, 0.2), link, to_write)

@@ -18,6 +18,7 @@ from .requests import Requests
 
 if TYPE_CHECKING:
     from .. import aio
+    from ..blocking import Host
 
 CLOSE_SECONDS = 5
 MAX_LINKS = 1000
@@ -25,18 +26,25 @@ MAX_LINKS = 1000
 _open: set[Sharing] = set()
 
 
-def share(group: Group[Any] | aio.Group[Any], path: str | os.PathLike[str]) -> Sharing:
+def share(
+    group: Group[Any] | aio.Group[Any],
+    path: str | os.PathLike[str],
+    host: Host | aio.Host | None = None,
+) -> Sharing:
     """Let this user's other processes `connect` to a group, through a Unix socket at `path`.
 
     The call returns at once, and also takes a group of `aio.Host`. It replaces the socket of a dead
-    process, and raises StoppedError for that of a live one. Windows is not supported.
+    process, and raises StoppedError for that of a live one. With the group's `host`, connections
+    can also get its `metrics`. Windows is not supported.
     """
     path = sockets.socket_path(path)
     blocking: Any = getattr(group, "_waiting", group)
     if blocking.__class__ is not Group:
         raise TypeError(f"share takes the result of Host.group, not {type(group).__name__}")
+    if host is not None and not hasattr(host, "metrics"):
+        raise TypeError(f"argument 'host' must be the group's Host, not {type(host).__name__}")
     group.index()  # This raises ForkedError for the group of a parent process.
-    return Sharing(Requests(blocking), path)
+    return Sharing(Requests(blocking, host.metrics if host else None), path)
 
 
 class Sharing:
@@ -117,7 +125,8 @@ class Sharing:
                 received += data
                 if (request := wire.parse(received, wire.MAX_REQUEST_BYTES)) is not None:
                     received.clear()
-                    link.sendall(wire.frame(self._requests.reply_to(request)), sockets.NO_SIGNAL)
+                    reply = self._requests.reply_to(request, link)
+                    link.sendall(wire.frame(reply), sockets.NO_SIGNAL)
         except (OSError, DecodeError):
             pass  # The client has vanished, or has sent garbage.
         finally:

@@ -1,6 +1,8 @@
 """Checks the requests of other processes, and runs them on the owner's group."""
 
+import socket
 import time
+from collections.abc import Callable
 from operator import methodcaller
 from typing import Any
 
@@ -8,28 +10,43 @@ from ..._errors import DecodeError, Rejected, UsageError
 from ..native import Group, _decode
 from ..replicated import ReplicatedObject, _Replicated
 from ..state_machine import StateMachine
-from . import wire
+from . import sockets, wire
 
 
 class Requests:
-    def __init__(self, group: Group[Any]) -> None:
+    def __init__(self, group: Group[Any], metrics: Callable[[], str] | None) -> None:
         self._group = group
+        self._metrics = metrics
         self._kind: type[StateMachine] | None = None
 
-    def reply_to(self, request: Any) -> tuple[Any, bytes]:
+    def reply_to(self, request: tuple[Any, ...], link: socket.socket) -> tuple[Any, ...]:
         try:
-            return self._run(*request)
+            reply = self._run(request, link)
         except BaseException as error:  # A method that is read can raise even SystemExit.
-            return wire.describe_error(error), b""
+            reply = wire.describe_error(error), b""
+        return *reply, *request[4:]
 
-    def _run(self, call: str, key: Any, data: bytes, timeout: float) -> tuple[Any, bytes]:
+    def _run(self, request: tuple[Any, ...], link: socket.socket) -> tuple[Any, bytes]:
+        call, key, data, timeout, *index = request
+        if index and call != "read":
+            return None, wire.encode_value(self._observe(call, index[0], timeout), None)
         deadline = time.monotonic() + timeout
-        kind = self._machine_class(timeout)
+        group = self._group.local(index[0]) if index else self._group
+        kind = self._machine_class(group, timeout)
         codec = kind._raftcore_codec
         value = _decode(data, codec=codec)
         timeout = max(0, deadline - time.monotonic())
         try:
-            result = self._call(kind, call, key, value, timeout)
+            if call == "read":
+                _check_read(kind, key)
+                arguments, named = value
+                result = group.read(methodcaller(key, *arguments, **named), timeout=timeout)
+            else:
+                _check_command(kind, value)
+                # This raises if the client has hung up. After a pause of this process, the command
+                # could be so old that the group has forgotten a repetition of it.
+                link.send(b"", sockets.NO_SIGNAL)
+                result = self._propose(call, key, value, timeout)
         except Rejected as error:
             return wire.describe_error(error), wire.encode_value(error.reason, codec)
         try:
@@ -39,23 +56,32 @@ class Requests:
                 raise
             raise TypeError(f"the command was applied, but {error}") from error
 
-    def _call(self, kind: type, call: str, key: Any, value: Any, timeout: float) -> Any:
-        if call == "read":
-            _check_read(kind, key)
-            arguments, named = value
-            return self._group.read(methodcaller(key, *arguments, **named), timeout=timeout)
-        _check_command(kind, value)
+    def _propose(self, call: str, key: Any, value: Any, timeout: float) -> Any:
         if call == "propose":
             return self._group.propose(value, timeout=timeout)
         if call == "propose_once":
             return self._group.propose_once(key, value, timeout=timeout)
         raise DecodeError(f"a shared group has no call {call!r}")
 
-    def _machine_class(self, timeout: float) -> type[StateMachine]:
-        """Only a read reveals the class. `share` cannot do it: there may be no quorum yet."""
+    def _observe(self, call: str, index: int, timeout: float) -> object:
+        """Answer a call that reads no state, and so works even while the state machine is busy."""
+        if call == "index":
+            return self._group.index()
+        if call == "wait_for_newer":
+            return self._group.wait_for_newer(index, timeout=timeout)
+        if call == "status":
+            return wire.describe_status(self._group.status())
+        if call != "metrics":
+            raise DecodeError(f"a shared group has no call {call!r}")
+        if self._metrics is None:
+            raise UsageError("the owner shares no metrics: let it call share(group, path, host)")
+        return self._metrics()
+
+    def _machine_class(self, group: Group[Any], timeout: float) -> type[StateMachine]:
+        """Only a read reveals the class. `share` cannot do it: there may be no state yet."""
         if self._kind is None:
             found: list[StateMachine] = []
-            self._group.read(found.append, timeout=timeout)
+            group.read(found.append, timeout=timeout)
             self._kind = type(found[0])
         return self._kind
 

@@ -35,6 +35,9 @@ def new_socket() -> socket.socket:
 
 def wait(link: socket.socket, seconds: float, *, to_write: bool = False) -> bool:
     """Wait until the socket is ready, and return whether it is."""
+    if not hasattr(select, "poll"):  # eventlet removes it, and its `select` takes any descriptor.
+        readers, writers = ([], [link]) if to_write else ([link], [])
+        return any(select.select(readers, writers, [], seconds))
     poll = select.poll()
     poll.register(link, select.POLLOUT if to_write else select.POLLIN)
     return bool(poll.poll(seconds * 1000))

@@ -6,12 +6,16 @@ The owner sends GREETING. Then the client sends one request at a time, and waits
     reply:   (None or the description of an error, value)
 
 Values are encoded separately, so that a reply tells the outcome even to a client without the codec.
+
+The request of a call that needs no quorum has an index as its fifth item, which the reply repeats.
+An owner of release 0.1.6 refuses such a request at once, in a reply without that item.
 """
 
+from datetime import timedelta
 from typing import Any
 
 from ... import _errors
-from ..native import _decode, _encode, _encode_state
+from ..native import GroupStatus, MemberStatus, _decode, _encode, _encode_state
 from ..typed.codec import Codec
 
 GREETING = ("raftcore shared group", 1)
@@ -80,3 +84,29 @@ def rebuild_error(description: tuple[Any, ...]) -> Exception:
     vars(error).update(attributes)
     error.__cause__ = RuntimeError(cause) if cause else None
     return error
+
+
+def describe_status(status: GroupStatus) -> dict[str, Any]:
+    members = [_fields_of(member) for member in status.members]
+    for member in members:
+        if member["last_contact"] is not None:
+            member["last_contact"] = member["last_contact"].total_seconds()
+    return _fields_of(status) | {"members": members}
+
+
+def rebuild_status(fields: dict[str, Any]) -> GroupStatus:
+    for member in fields["members"]:
+        if member["last_contact"] is not None:
+            member["last_contact"] = timedelta(seconds=member["last_contact"])
+    members = [_from_fields(MemberStatus, member) for member in fields["members"]]
+    status: GroupStatus = _from_fields(GroupStatus, fields | {"members": members})
+    return status
+
+
+def _fields_of(value: GroupStatus | MemberStatus) -> dict[str, Any]:
+    return {name: getattr(value, name) for name in value.__match_args__}
+
+
+def _from_fields(kind: Any, fields: dict[str, Any]) -> Any:
+    """Ignore the fields that a later release adds."""
+    return kind(**{name: it for name, it in fields.items() if name in kind.__match_args__})

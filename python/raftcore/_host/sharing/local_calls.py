@@ -1,0 +1,62 @@
+"""The calls that need no quorum: local reads, `index`, `wait_for_newer`, `status` and `metrics`."""
+
+import operator
+from typing import Any
+
+from ..._errors import NotAccepted, OutcomeUnknown, UsageError
+from .calls import Call, Client
+
+# A long wait is a series of short ones. Each takes a thread of the owner, which must be free soon
+# if the owner closes, needs room for other clients, or has lost this client.
+MAX_WAIT_SECONDS = 0.5
+
+
+class LocalCall(Call):
+    def __init__(
+        self,
+        client: Client,
+        name: str,
+        timeout: float | None,
+        index: int = 0,
+        read: tuple[object, object] = (None, None),
+    ) -> None:
+        """`read` has the method and the arguments of a local read."""
+        super().__init__(client, name, *read, timeout)
+        self._index = checked_index("index", index)
+
+    def _request(self, timeout: float) -> tuple[Any, ...]:
+        if self.name == "wait_for_newer":
+            timeout = min(timeout, MAX_WAIT_SECONDS)
+        return *super()._request(timeout), self._index
+
+    def _outcome(self, reply: tuple[Any, ...]) -> tuple[Exception | None, bytes]:
+        if reply[2:] != (self._index,):
+            call = "local" if self.name == "read" else self.name
+            raise UsageError(
+                f"the owner of {self._client.path} runs raftcore 0.1.6, which does not share "
+                f"`{call}`: restart the owner with this release"
+            )
+        return super()._outcome(reply[:2])
+
+    def _true_error(self, error: Exception) -> Exception:
+        if isinstance(error, OutcomeUnknown):
+            reason = str(error).removeprefix("the outcome is unknown: ")
+            return NotAccepted(f"not accepted: {reason}", error.silent)
+        return error
+
+
+def read_call(
+    client: Client, min_index: int | None, method: str, arguments: object, timeout: float | None
+) -> Call:
+    if min_index is None:
+        return Call(client, "read", method, arguments, timeout)
+    return LocalCall(client, "read", timeout, min_index, (method, arguments))
+
+
+def checked_index(name: str, index: Any) -> int:
+    rule = f"argument '{name}' must be an int from 0 to 2**64 - 1"
+    if not hasattr(index, "__index__"):
+        raise TypeError(f"{rule}, not {type(index).__name__}")
+    if not 0 <= operator.index(index) < 2**64:
+        raise OverflowError(f"{rule}, not {index}")
+    return operator.index(index)
