@@ -247,7 +247,10 @@ class Node:
         self._thread.join(_JOIN_SECONDS)
         if self._thread.is_alive():
             text = "a storage call, `apply`, `restore` or `snapshot` did not return"
-            raise StoppedError(f"{text} within {_JOIN_SECONDS:g} seconds")
+            raise StoppedError(
+                f"{text} within {_JOIN_SECONDS:g} seconds, or this is a signal handler that has "
+                "interrupted `cancel` or `concurrent.futures.wait`: then close the node outside it"
+            )
         self._end.result()
 
     def __enter__(self) -> Self:

@@ -14,6 +14,7 @@ import attrs
 import msgspec
 import pydantic
 import pytest
+from test_codec_releases import codec_class_of
 
 from raftcore.codecs import MsgspecCodec
 
@@ -37,7 +38,7 @@ class Tagged(msgspec.Struct, tag=True, array_like=True):
 
 
 class Renamed(msgspec.Struct, rename="upper"):
-    by_team: dict[frozenset[str], set[str | int | None]]
+    by_team: dict[str, set[str | int | None]]
 
 
 @attrs.frozen
@@ -69,23 +70,29 @@ class Model(pydantic.BaseModel):
         pydantic.PlainSerializer(lambda words: [it[::-1] for it in words]),
         pydantic.BeforeValidator(lambda it: it if type(it) is set else [w[::-1] for w in it]),
     ]
+    unset: int = 0
 
 
 class Span(pydantic.BaseModel):
     numbers: Annotated[
         set[int],
-        pydantic.PlainSerializer(lambda numbers: [min(numbers), max(numbers)]),
-        pydantic.BeforeValidator(lambda it: it if type(it) is set else range(it[0], it[1] + 1)),
+        pydantic.PlainSerializer(lambda numbers: [max(numbers), min(numbers)]),
+        pydantic.BeforeValidator(lambda it: it if type(it) is set else range(it[1], it[0] + 1)),
     ]
 
 
-CODEC = MsgspecCodec(Team, Nested, Unfit, Model, Span)
+@dataclass
+class Fares:
+    by_zones: dict[frozenset[int], int]
+
+
+CODEC = MsgspecCodec(Team, Nested, Unfit, Model, Span, Fares)
 
 
 def commands():
     groups = frozenset(WORDS - {word} for word in WORDS)
     teams, words = set(map(Team, groups)), set(WORDS)
-    others = Pair(1, words), Tagged(1, words), Renamed({WORDS: {*words, 1, None}}), Foreign(WORDS)
+    others = Pair(1, words), Tagged(1, words), Renamed({"a": {*words, 1, None}}), Foreign(WORDS)
     return [
         Team(WORDS),
         Nested(teams, [groups], {(date.min, word) for word in WORDS}, others),
@@ -114,3 +121,10 @@ def test_a_command_with_sets_is_the_same_with_another_hash_seed(form):
 
 def test_the_sorted_form_for_release_0_1_2_gives_the_command_back():
     assert [CODEC.decode(plain[:3]) for plain in encoded()] == commands()
+
+
+def test_a_frozenset_as_a_key_is_readable_for_0_1_6_and_in_any_order():
+    fares = Fares({frozenset([9, 10]): 1})
+    plain = CODEC._encode_checked(fares, True, "annotated")
+    assert codec_class_of("0.1.6")(Fares).decode(plain) == fares
+    assert CODEC.decode(["Fares", {"by_zones": {(10, 9): 1}}]) == fares

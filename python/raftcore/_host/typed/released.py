@@ -27,14 +27,18 @@ UNREADABLE: tuple[Any, ...] = ("that only a later release of raftcore reads", No
 def write(name: str, value: object) -> list[Any]:
     """Return items 0 to 2. Raise if annotations or validators reject or change the value."""
     fields, unset = to_plain(value), _unset_fields(value)
+
+    def check(plain: Any) -> None:
+        check_equal(value, validated(value.__class__, plain, unset))
+
     try:
-        check_equal(value, validated(value.__class__, fields, unset))
+        check(fields)
     except Exception:
         # A default need not fit its field's annotation, as in `due: date = None`.
         fields = _without_defaults(value, fields)
-        check_equal(value, validated(value.__class__, fields, unset))
+        check(fields)
     if IS_COMMAND.get():
-        fields = with_sorted_sets(value, fields, lambda it: validated(value.__class__, it, unset))
+        fields = with_sorted_sets(value, fields, check)
     return [name, fields, unset]
 
 

@@ -4,37 +4,38 @@ order differs between processes. A set that cannot be ordered keeps its own orde
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection
 from contextlib import suppress
 from typing import Any
 
-from .compare import check_equal
-from .parts import _CONTAINERS, parts
+from .parts import _CONTAINERS, _SIMPLE, parts
 from .records import Record, record_of
 
 
-def sorted_items(items: Iterable[Any]) -> Iterable[Any]:
-    """Return the items of a set, for the exact form."""
+def sorted_items(items: Collection[Any]) -> Collection[Any]:
+    """Return the items of a set, or of the list that stands for one, in a fixed order."""
     with suppress(Exception):
-        return sorted(items, key=_sort_key)
+        # The key would make large sets of ids or names several times slower.
+        needs_key = {it.__class__ for it in items} not in ({int}, {str})
+        return sorted(items, key=_sort_key if needs_key else None)
     return items
 
 
 def _sort_key(value: Any) -> tuple[Any, ...]:
-    kind = value.__class__
-    inner = [_sort_key(it) for _, _, it in parts(value)]
+    kind: Any = value.__class__
+    inner = [] if type(value) in _SIMPLE else [_sort_key(it) for _, _, it in parts(value)]
     if issubclass(kind, set | frozenset):
         inner.sort()
     # Unlike `repr`, `ascii` does not depend on Python's version of Unicode.
     return kind.__name__, "" if inner else ascii(value), inner
 
 
-def with_sorted_sets(value: object, plain: Any, decode: Callable[[Any], object]) -> Any:
-    """Return `plain`, the annotated form of `value`, with the lists that stand for sets sorted."""
+def with_sorted_sets(value: object, plain: Any, check: Callable[[Any], None]) -> Any:
+    """Return `plain`, the annotated form of `value`, with the lists that stand for sets sorted.
+    `check` raises if that changes the meaning, as it can for the list of a custom serializer."""
     with suppress(Exception):
         if (ordered := _sorted(value, plain)) != plain:
-            # A custom serializer may have made a list whose order has a meaning.
-            check_equal(value, decode(ordered))
+            check(ordered)
             return ordered
     return plain
 
@@ -51,8 +52,8 @@ def _sorted(value: Any, plain: Any) -> Any:
         value = _as_array(value, record)[: len(plain)]
     if not issubclass(value.__class__, (*_CONTAINERS, deque)) or len(value) != len(plain):
         return plain
-    items = map(_sorted, value, plain)
-    ordered = sorted(items, key=ascii) if isinstance(value, set | frozenset) else list(items)
+    items = list(map(_sorted, value, plain))
+    ordered = sorted_items(items) if isinstance(value, set | frozenset) else items
     return tuple(ordered) if plain.__class__ is tuple else ordered
 
 
@@ -60,12 +61,13 @@ def _sorted_dict(value: Any, plain: dict[Any, Any], record: Record | None) -> di
     if issubclass(value.__class__, dict):
         if len(value) != len(plain):
             return plain
-        keys, items = map(_sorted, value, plain), map(_sorted, value.values(), plain.values())
-        return dict(zip(keys, items, strict=True))
+        # Keys keep their order of items, because 0.1.6 takes any other for an unknown field.
+        return dict(zip(plain, map(_sorted, value.values(), plain.values()), strict=True))
     names = {it.key: it.name for it in record.fields.values()} if record else {}
-    return {
+    return plain | {
         key: _sorted(getattr(value, names.get(key, str(key)), None), item)
         for key, item in plain.items()
+        if item.__class__ not in _SIMPLE
     }
 
 

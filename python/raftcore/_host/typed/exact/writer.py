@@ -14,7 +14,7 @@ from typing import Any, get_origin
 from ... import bytecode
 from ..annotated import rewritten_fields, to_plain
 from ..classes import Classes, is_leaf
-from ..compare import Constant, check_identical, is_identical
+from ..compare import Constant, check_equal, check_identical, is_identical
 from ..parts import _CONTAINERS, _IMMUTABLE, _SIMPLE, caches_of, path_to
 from ..records import Record, adapter, record_of
 from ..sorted_sets import sorted_items, with_sorted_sets
@@ -168,7 +168,7 @@ class _Writer:
         if hidden:
             self.needs_check = True
             if self._is_command:
-                plain = with_sorted_sets(value, plain, partial(accepted, record.kind))
+                plain = with_sorted_sets(value, plain, partial(_check_same, record.kind, plain))
             return [*node, names, None, hidden, plain]
         return [*node, names, self.item(value.__pydantic_extra__)] if record.is_model else node
 
@@ -206,6 +206,10 @@ class _Writer:
         del self.nodes[count:]
         while self._numbers and next(reversed(self._numbers.values()))[0] >= count:
             self._numbers.popitem()
+
+
+def _check_same(kind: type, plain: Any, other: Any) -> None:
+    check_equal(accepted(kind, plain), accepted(kind, other))
 
 
 def _holds_only_data(factory: Any) -> bool:
