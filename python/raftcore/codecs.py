@@ -15,6 +15,7 @@ from ._host.typed.classes import Classes
 from ._host.typed.codec import IS_COMMAND, ONLY_FORM, Codec, WholeState
 from ._host.typed.compare import is_identical
 from ._host.typed.parts import path_to_cycle
+from ._host.typed.sorted_sets import SORTS_SETS
 
 __all__ = ["MsgspecCodec"]
 
@@ -53,6 +54,21 @@ class MsgspecCodec(Codec):
 
     def encode(self, value: Any) -> Any:
         """Encode a value as built-in types that `decode` converts back to an identical value."""
+        if IS_COMMAND.get():
+            # Sorting can fail the checks, if `__post_init__` derives something from a set's order.
+            with suppress(Exception):
+                return self._raftcore_encode(value, sorts_sets=True)
+        return self._raftcore_encode(value, sorts_sets=False)
+
+    # The prefix `_raftcore_` avoids collisions with the methods of subclasses.
+    def _raftcore_encode(self, value: Any, *, sorts_sets: bool) -> Any:
+        token = SORTS_SETS.set(sorts_sets)
+        try:
+            return self._raftcore_items(value)
+        finally:
+            SORTS_SETS.reset(token)
+
+    def _raftcore_items(self, value: Any) -> Any:
         kind, is_command = value.__class__, IS_COMMAND.get()
         if kind in (WholeState, deque, defaultdict, OrderedDict, Counter):
             if is_command:

@@ -2,6 +2,7 @@
 
 import enum
 import os
+import re
 import subprocess
 import sys
 from collections import deque
@@ -81,12 +82,24 @@ class Span(pydantic.BaseModel):
     ]
 
 
+class Labels(pydantic.BaseModel):
+    labels: Annotated[set[int], pydantic.PlainSerializer(sorted)]
+
+
+@dataclass
+class Filter:
+    codes: set[int]
+
+    def __post_init__(self):
+        self.pattern = re.compile("|".join(map(str, self.codes)))
+
+
 @dataclass
 class Fares:
     by_zones: dict[frozenset[int], int]
 
 
-CODEC = MsgspecCodec(Team, Nested, Unfit, Model, Span, Fares)
+CODEC = MsgspecCodec(Team, Nested, Unfit, Model, Span, Labels, Fares, Filter)
 
 
 def commands():
@@ -98,7 +111,7 @@ def commands():
         Nested(teams, [groups], {(date.min, word) for word in WORDS}, others),
         Unfit(teams),
         Model(rights=set(Right), queue=deque([words]), masked=words),
-        Span(numbers={9, 10}),
+        Span(numbers={9, 10, 11}),
     ]
 
 
@@ -128,3 +141,15 @@ def test_a_frozenset_as_a_key_is_readable_for_0_1_6_and_in_any_order():
     plain = CODEC._encode_checked(fares, True, "annotated")
     assert codec_class_of("0.1.6")(Fares).decode(plain) == fares
     assert CODEC.decode(["Fares", {"by_zones": {(10, 9): 1}}]) == fares
+
+
+def test_a_serializer_that_sorts_gives_the_same_bytes_for_each_order():
+    one, other = (Labels(labels=numbers) for numbers in ([0, 8], [8, 0]))
+    assert list(one.labels) != list(other.labels)
+    assert CODEC._encode_checked(one, True) == CODEC._encode_checked(other, True)
+
+
+def test_a_command_that_depends_on_the_order_of_its_set_is_still_taken():
+    command = Filter(set(map(int, ["408", "400"])))
+    assert list(command.codes) == [408, 400]
+    assert CODEC.decode(CODEC._encode_checked(command, True)).pattern == command.pattern

@@ -59,6 +59,18 @@ def test_close_returns_if_a_signal_handler_has_interrupted_a_lock_holder(lock_of
     assert not node._thread.is_alive()
 
 
+def test_close_that_gives_up_names_a_signal_handler_as_a_cause(monkeypatch):
+    machine = Held()
+    with single(machine.apply, kind=Node) as node:
+        node.wait_for_leader(20)
+        node.propose(b"hold")
+        assert machine.began.wait(20)
+        with monkeypatch.context() as patch, pytest.raises(raft.StoppedError, match="signal"):
+            patch.setattr("raftcore.threading._JOIN_SECONDS", 0)
+            node.close()
+        machine.may_end.set()
+
+
 def test_closing_completes_every_future():
     with single(storage=raft.MemoryStorage(voters=[1, 2]), kind=Node) as node:
         reads = [node.read_index() for _ in range(100)]

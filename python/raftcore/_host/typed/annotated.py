@@ -17,6 +17,7 @@ import msgspec
 
 from .parts import is_model, path_to, walk
 from .records import Record
+from .sorted_sets import differ_only_in_order
 
 
 def to_plain(value: object) -> Any:
@@ -77,7 +78,8 @@ def rewritten_fields(model: Any, plain: Any, record: Record) -> list[str]:
         # The fallback is for a deque. It must not list another iterable, such as an IP network.
         fallback = deque[Any].__iter__
         usual = to_jsonable_python(part, by_alias=False, round_trip=True, fallback=fallback)
-        return bool(usual == (plain if record.kind.__pydantic_root_model__ else plain[name]))
+        made = plain if record.kind.__pydantic_root_model__ else plain[name]
+        return usual == made or differ_only_in_order(part, usual, made)
 
     names: list[str] = []
     for name, field in record.fields.items():

@@ -12,7 +12,6 @@ from typing import Any
 
 from .annotated import from_plain, paths, to_plain
 from .classes import Classes
-from .codec import IS_COMMAND
 from .compare import check_equal
 from .parts import _CONTAINERS, _SIMPLE, is_model, parts
 from .records import record_of, varying_default
@@ -37,9 +36,7 @@ def write(name: str, value: object) -> list[Any]:
         # A default need not fit its field's annotation, as in `due: date = None`.
         fields = _without_defaults(value, fields)
         check(fields)
-    if IS_COMMAND.get():
-        fields = with_sorted_sets(value, fields, check)
-    return [name, fields, unset]
+    return [name, with_sorted_sets(value, fields, check), unset]
 
 
 def validated(kind: type, fields: Any, unset: dict[str, list[str]]) -> Any:

@@ -6,18 +6,23 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Collection
 from contextlib import suppress
+from contextvars import ContextVar
 from typing import Any
 
 from .parts import _CONTAINERS, _SIMPLE, parts
 from .records import Record, record_of
 
+#: Whether the value being encoded gets sorted sets. The functions below do nothing otherwise.
+SORTS_SETS = ContextVar("sorts_sets", default=False)
+
 
 def sorted_items(items: Collection[Any]) -> Collection[Any]:
     """Return the items of a set, or of the list that stands for one, in a fixed order."""
-    with suppress(Exception):
-        # The key would make large sets of ids or names several times slower.
-        needs_key = {it.__class__ for it in items} not in ({int}, {str})
-        return sorted(items, key=_sort_key if needs_key else None)
+    if SORTS_SETS.get():
+        with suppress(Exception):
+            # The key would make large sets of ids or names several times slower.
+            needs_key = {it.__class__ for it in items} not in ({int}, {str}, {bytes})
+            return sorted(items, key=_sort_key if needs_key else None)
     return items
 
 
@@ -34,10 +39,15 @@ def with_sorted_sets(value: object, plain: Any, check: Callable[[Any], None]) ->
     """Return `plain`, the annotated form of `value`, with the lists that stand for sets sorted.
     `check` raises if that changes the meaning, as it can for the list of a custom serializer."""
     with suppress(Exception):
-        if (ordered := _sorted(value, plain)) != plain:
+        if SORTS_SETS.get() and (ordered := _sorted(value, plain)) != plain:
             check(ordered)
             return ordered
     return plain
+
+
+def differ_only_in_order(value: object, plain: Any, other: Any) -> bool:
+    """Return whether two annotated forms of `value` are equal once their sets are sorted."""
+    return SORTS_SETS.get() and bool(_sorted(value, plain) == _sorted(value, other))
 
 
 def _sorted(value: Any, plain: Any) -> Any:

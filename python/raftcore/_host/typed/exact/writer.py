@@ -103,7 +103,7 @@ class _Writer:
         kind: Any = value.__class__
         name = kind.__name__
         if SEQUENCES.get(name) is kind:
-            items = sorted_items(value) if self._is_command and kind in (set, frozenset) else value
+            items = sorted_items(value) if kind in (set, frozenset) else value
             return [name, getattr(value, "maxlen", None), *map(self.item, items)]
         if MAPPINGS.get(name) is kind:
             factory = self._factory(value) if kind is defaultdict else None
@@ -167,8 +167,7 @@ class _Writer:
         names = sorted(value.model_fields_set) if record.is_model else None
         if hidden:
             self.needs_check = True
-            if self._is_command:
-                plain = with_sorted_sets(value, plain, partial(_check_same, record.kind, plain))
+            plain = with_sorted_sets(value, plain, partial(_check_same, record.kind, plain))
             return [*node, names, None, hidden, plain]
         return [*node, names, self.item(value.__pydantic_extra__)] if record.is_model else node
 
