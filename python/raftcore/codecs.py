@@ -14,7 +14,7 @@ from ._host.typed import exact, released
 from ._host.typed.classes import Classes
 from ._host.typed.codec import IS_COMMAND, ONLY_FORM, Codec, WholeState
 from ._host.typed.compare import is_identical
-from ._host.typed.parts import path_to_cycle
+from ._host.typed.parts import path_to_cycle, walk
 from ._host.typed.sorted_sets import SORTS_SETS
 
 __all__ = ["MsgspecCodec"]
@@ -57,7 +57,11 @@ class MsgspecCodec(Codec):
         if IS_COMMAND.get():
             # Sorting can fail the checks, if `__post_init__` derives something from a set's order.
             with suppress(Exception):
-                return self._raftcore_encode(value, sorts_sets=True)
+                items = self._raftcore_encode(value, sorts_sets=True)
+                if not _has_exact_form(items) and _has_set(value):
+                    unsorted = self._raftcore_encode(value, sorts_sets=False)
+                    return unsorted if _has_exact_form(unsorted) else items
+                return items
         return self._raftcore_encode(value, sorts_sets=False)
 
     # The prefix `_raftcore_` avoids collisions with the methods of subclasses.
@@ -116,6 +120,14 @@ class MsgspecCodec(Codec):
     def _checks_itself(self) -> bool:
         kind = type(self)
         return kind.encode is MsgspecCodec.encode and kind.decode is MsgspecCodec.decode
+
+
+def _has_exact_form(items: Sequence[Any]) -> bool:
+    return len(items) > 4
+
+
+def _has_set(value: object) -> bool:
+    return any(isinstance(part, set | frozenset) for part in walk(value))
 
 
 def _gives_back(start: Sequence[Any], value: Any) -> bool:

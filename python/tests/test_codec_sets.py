@@ -94,12 +94,20 @@ class Filter:
         self.pattern = re.compile("|".join(map(str, self.codes)))
 
 
+class Rule(pydantic.BaseModel):
+    codes: set[int]
+    _pattern = pydantic.PrivateAttr()
+
+    def model_post_init(self, _):
+        self._pattern = re.compile("|".join(map(str, self.codes)))
+
+
 @dataclass
 class Fares:
     by_zones: dict[frozenset[int], int]
 
 
-CODEC = MsgspecCodec(Team, Nested, Unfit, Model, Span, Labels, Fares, Filter)
+CODEC = MsgspecCodec(Team, Nested, Unfit, Model, Span, Labels, Fares, Filter, Rule)
 
 
 def commands():
@@ -153,3 +161,7 @@ def test_a_command_that_depends_on_the_order_of_its_set_is_still_taken():
     command = Filter(set(map(int, ["408", "400"])))
     assert list(command.codes) == [408, 400]
     assert CODEC.decode(CODEC._encode_checked(command, True)).pattern == command.pattern
+
+
+def test_such_a_command_keeps_its_exact_form():
+    assert len(CODEC._encode_checked(Rule(codes=[408, 400]), True)) == 5
