@@ -14,8 +14,8 @@ from ._host.typed import exact, released
 from ._host.typed.classes import Classes
 from ._host.typed.codec import IS_COMMAND, ONLY_FORM, Codec, WholeState
 from ._host.typed.compare import is_identical
-from ._host.typed.parts import path_to_cycle, walk
-from ._host.typed.sorted_sets import SORTS_SETS
+from ._host.typed.parts import path_to_cycle
+from ._host.typed.sorted_sets import Sorting
 
 __all__ = ["MsgspecCodec"]
 
@@ -54,24 +54,25 @@ class MsgspecCodec(Codec):
 
     def encode(self, value: Any) -> Any:
         """Encode a value as built-in types that `decode` converts back to an identical value."""
-        if IS_COMMAND.get():
-            # Sorting can fail the checks, if `__post_init__` derives something from a set's order.
+        if not IS_COMMAND.get():
+            return self._raftcore_items(value)
+        # If `__post_init__` derives something from a set's order, a sorted command can fail its
+        # checks, or lose its exact form. It then keeps its own order.
+        sorting = Sorting()
+        try:
+            with sorting:
+                items = self._raftcore_items(value)
+        except Exception:
+            if not sorting.has_met_set:
+                raise
+            return self._raftcore_items(value)
+        if sorting.has_met_set and not _has_exact_form(items):
             with suppress(Exception):
-                items = self._raftcore_encode(value, sorts_sets=True)
-                if not _has_exact_form(items) and _has_set(value):
-                    unsorted = self._raftcore_encode(value, sorts_sets=False)
-                    return unsorted if _has_exact_form(unsorted) else items
-                return items
-        return self._raftcore_encode(value, sorts_sets=False)
+                if _has_exact_form(unsorted := self._raftcore_items(value)):
+                    return unsorted
+        return items
 
     # The prefix `_raftcore_` avoids collisions with the methods of subclasses.
-    def _raftcore_encode(self, value: Any, *, sorts_sets: bool) -> Any:
-        token = SORTS_SETS.set(sorts_sets)
-        try:
-            return self._raftcore_items(value)
-        finally:
-            SORTS_SETS.reset(token)
-
     def _raftcore_items(self, value: Any) -> Any:
         kind, is_command = value.__class__, IS_COMMAND.get()
         if kind in (WholeState, deque, defaultdict, OrderedDict, Counter):
@@ -124,10 +125,6 @@ class MsgspecCodec(Codec):
 
 def _has_exact_form(items: Sequence[Any]) -> bool:
     return len(items) > 4
-
-
-def _has_set(value: object) -> bool:
-    return any(isinstance(part, set | frozenset) for part in walk(value))
 
 
 def _gives_back(start: Sequence[Any], value: Any) -> bool:

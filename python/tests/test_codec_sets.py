@@ -165,3 +165,15 @@ def test_a_command_that_depends_on_the_order_of_its_set_is_still_taken():
 
 def test_such_a_command_keeps_its_exact_form():
     assert len(CODEC._encode_checked(Rule(codes=[408, 400]), True)) == 5
+
+
+def test_a_refused_command_without_a_set_runs_its_validators_as_often_as_in_0_1_6():
+    runs = []
+
+    class Closed(pydantic.BaseModel):
+        number: Annotated[int, pydantic.AfterValidator(lambda it: runs.append(it) or 1 // 0)]
+
+    for number, kind in enumerate([codec_class_of("0.1.6"), MsgspecCodec]):
+        with pytest.raises(TypeError, match="by zero"):
+            kind(Closed)._encode_checked(Closed.model_construct(number=number), True)
+    assert runs.count(1) == runs.count(0)

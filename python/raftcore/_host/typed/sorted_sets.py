@@ -12,13 +12,27 @@ from typing import Any
 from .parts import _CONTAINERS, _SIMPLE, parts
 from .records import Record, record_of
 
-#: Whether the value being encoded gets sorted sets. The functions below do nothing otherwise.
-SORTS_SETS = ContextVar("sorts_sets", default=False)
+
+class Sorting:
+    """Within a `with` block, the functions below sort. Outside, they leave sets as they are."""
+
+    def __init__(self) -> None:
+        self.has_met_set = False
+
+    def __enter__(self) -> None:
+        self._token = _SORTING.set(self)
+
+    def __exit__(self, *exception: object) -> None:
+        _SORTING.reset(self._token)
+
+
+_SORTING = ContextVar[Sorting | None]("sorting", default=None)
 
 
 def sorted_items(items: Collection[Any]) -> Collection[Any]:
     """Return the items of a set, or of the list that stands for one, in a fixed order."""
-    if SORTS_SETS.get():
+    if sorting := _SORTING.get():
+        sorting.has_met_set = True
         with suppress(Exception):
             # The key would make large sets of ids or names several times slower.
             needs_key = {it.__class__ for it in items} not in ({int}, {str}, {bytes})
@@ -39,7 +53,7 @@ def with_sorted_sets(value: object, plain: Any, check: Callable[[Any], None]) ->
     """Return `plain`, the annotated form of `value`, with the lists that stand for sets sorted.
     `check` raises if that changes the meaning, as it can for the list of a custom serializer."""
     with suppress(Exception):
-        if SORTS_SETS.get() and (ordered := _sorted(value, plain)) != plain:
+        if _SORTING.get() and (ordered := _sorted(value, plain)) != plain:
             check(ordered)
             return ordered
     return plain
@@ -47,7 +61,7 @@ def with_sorted_sets(value: object, plain: Any, check: Callable[[Any], None]) ->
 
 def differ_only_in_order(value: object, plain: Any, other: Any) -> bool:
     """Return whether two annotated forms of `value` are equal once their sets are sorted."""
-    return SORTS_SETS.get() and bool(_sorted(value, plain) == _sorted(value, other))
+    return bool(_SORTING.get() and _sorted(value, plain) == _sorted(value, other))
 
 
 def _sorted(value: Any, plain: Any) -> Any:
