@@ -57,18 +57,19 @@ class MsgspecCodec(Codec):
         if not IS_COMMAND.get():
             return self._raftcore_items(value)
         # If `__post_init__` derives something from a set's order, a sorted command can fail its
-        # checks, or lose its exact form. It then keeps its own order.
-        sorting = Sorting()
+        # checks, or miss the form that is wanted. It then keeps its own order.
+        sorting = Sorting(is_on=True)
         try:
             with sorting:
                 items = self._raftcore_items(value)
         except Exception:
             if not sorting.has_met_set:
                 raise
-            return self._raftcore_items(value)
-        if sorting.has_met_set and not _has_exact_form(items):
-            with suppress(Exception):
-                if _has_exact_form(unsorted := self._raftcore_items(value)):
+            with Sorting(is_on=False):
+                return self._raftcore_items(value)
+        if sorting.has_met_set and not _has_wanted_form(items):
+            with suppress(Exception), Sorting(is_on=False):
+                if _has_wanted_form(unsorted := self._raftcore_items(value)):
                     return unsorted
         return items
 
@@ -123,8 +124,9 @@ class MsgspecCodec(Codec):
         return kind.encode is MsgspecCodec.encode and kind.decode is MsgspecCodec.decode
 
 
-def _has_exact_form(items: Sequence[Any]) -> bool:
-    return len(items) > 4
+def _has_wanted_form(items: Sequence[Any]) -> bool:
+    has_exact_form = len(items) > 4
+    return not has_exact_form if ONLY_FORM.get() == "annotated" else has_exact_form
 
 
 def _gives_back(start: Sequence[Any], value: Any) -> bool:

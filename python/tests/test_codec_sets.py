@@ -167,6 +167,35 @@ def test_such_a_command_keeps_its_exact_form():
     assert len(CODEC._encode_checked(Rule(codes=[408, 400]), True)) == 5
 
 
+def test_such_a_command_keeps_its_shortest_form():
+    @dataclass
+    class Listed:
+        codes: set[int]
+
+        def __post_init__(self):
+            self.order = list(self.codes)
+
+    command = Listed(set(map(int, ["408", "400"])))
+    assert len(MsgspecCodec(Listed)._encode_checked(command, True, "annotated")) == 2
+
+
+def test_a_command_that_encodes_its_own_part_is_still_taken():
+    @dataclass
+    class Body:
+        numbers: set[int]
+
+    @dataclass
+    class Signed:
+        body: Body
+        digest: str = ""
+
+        def __post_init__(self):
+            self.digest = str(MsgspecCodec(Body).encode(self.body))
+
+    codec, command = MsgspecCodec(Signed), Signed(Body({1, 8}))
+    assert codec.decode(codec._encode_checked(command, True)) == command
+
+
 def test_a_refused_command_without_a_set_runs_its_validators_as_often_as_in_0_1_6():
     runs = []
 

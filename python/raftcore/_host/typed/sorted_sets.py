@@ -14,9 +14,11 @@ from .records import Record, record_of
 
 
 class Sorting:
-    """Within a `with` block, the functions below sort. Outside, they leave sets as they are."""
+    """The functions below sort only within the `with` block of a `Sorting` that is on."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, is_on: bool) -> None:
+        # A validator that encodes a value must get the same result as outside of a command.
+        self.is_on: bool = is_on and _SORTING.get() is None
         self.has_met_set = False
 
     def __enter__(self) -> None:
@@ -29,9 +31,14 @@ class Sorting:
 _SORTING = ContextVar[Sorting | None]("sorting", default=None)
 
 
+def _active() -> Sorting | None:
+    sorting = _SORTING.get()
+    return sorting if sorting and sorting.is_on else None
+
+
 def sorted_items(items: Collection[Any]) -> Collection[Any]:
     """Return the items of a set, or of the list that stands for one, in a fixed order."""
-    if sorting := _SORTING.get():
+    if sorting := _active():
         sorting.has_met_set = True
         with suppress(Exception):
             # The key would make large sets of ids or names several times slower.
@@ -53,7 +60,7 @@ def with_sorted_sets(value: object, plain: Any, check: Callable[[Any], None]) ->
     """Return `plain`, the annotated form of `value`, with the lists that stand for sets sorted.
     `check` raises if that changes the meaning, as it can for the list of a custom serializer."""
     with suppress(Exception):
-        if _SORTING.get() and (ordered := _sorted(value, plain)) != plain:
+        if _active() and (ordered := _sorted(value, plain)) != plain:
             check(ordered)
             return ordered
     return plain
@@ -61,7 +68,7 @@ def with_sorted_sets(value: object, plain: Any, check: Callable[[Any], None]) ->
 
 def differ_only_in_order(value: object, plain: Any, other: Any) -> bool:
     """Return whether two annotated forms of `value` are equal once their sets are sorted."""
-    return bool(_SORTING.get() and _sorted(value, plain) == _sorted(value, other))
+    return bool(_active() and _sorted(value, plain) == _sorted(value, other))
 
 
 def _sorted(value: Any, plain: Any) -> Any:
