@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"log"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -132,21 +133,45 @@ func TestNodeWithAnInvalidConfigLogsWhyItDidNotStart(t *testing.T) {
 	})
 }
 
-// The application compacts the entries that it has applied, and calls Advance later. Until then the
-// node cannot check them for membership changes, which it must do before it campaigns.
+// Before it campaigns, the node reads the entries that are not reported as applied, to check them
+// for membership changes.
 func TestNodeThatCannotCampaignYetWarnsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var isFailing atomic.Bool
+		n := observe(t, testConfig(1, withCommitted(t, func() error {
+			if isFailing.Load() {
+				return syscall.EIO
+			}
+			return nil
+		})))
+		<-n.Ready()
+		isFailing.Store(true)
+		for range 50 {
+			n.Tick()
+		}
+		must(t, n.Campaign(t.Context()))
+		n.wantLogged(syscall.EIO.Error())
+		n.Advance()
+		n.wantRunning()
+	})
+}
+
+func TestNodeThatCompactsBeforeAdvanceCampaignsAfterIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		storage := withCommitted(t, func() error { return nil })
 		n := observe(t, testConfig(1, storage))
 		<-n.Ready()
 		must(t, storage.Compact(5))
-		for range 50 {
-			n.Tick()
-		}
 		must(t, n.Campaign(t.Context()))
-		n.wantLogged(ErrCompacted.Error())
+		n.wantLogged("compacted entries are not reported as applied")
+		if strings.Contains(n.logged.String(), ErrCompacted.Error()) {
+			t.Errorf("the campaign has failed:\n%s", n.logged)
+		}
 		n.Advance()
-		n.wantRunning()
+		must(t, n.Campaign(t.Context()))
+		if state := n.Status().RaftState; state != StateCandidate {
+			t.Errorf("the node is in %v", state)
+		}
 	})
 }
 

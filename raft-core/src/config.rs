@@ -131,8 +131,9 @@ pub struct Config {
     /// figure 2: "Reply false if term < currentTerm"). When off, as in etcd's raft, a stale
     /// candidate gets no response, and a stale leader gets one only if `check_quorum` or `pre_vote`
     /// is on. If this option, `check_quorum` and `pre_vote` are all off, the group can stall. A
-    /// leader, or the only candidate that can win, may then never learn the current term. Default
-    /// on.
+    /// leader, or the only candidate that can win, may then never learn the current term. When on,
+    /// a candidate also counts a vote that follows the same voter's refusal, because the refusal
+    /// may answer an older request. Default on.
     pub answer_stale_requests: bool,
     /// Ticks after which a leader resends a snapshot, if the application has not reported the
     /// transfer's outcome and the member still needs the snapshot. The timeout doubles with each

@@ -113,7 +113,10 @@ impl<S: Storage> Raft<S> {
         } else if self.core.log.has_unapplied_conf_change()? {
             // Do not campaign: the votes would be counted with an outdated configuration (thesis,
             // section 4.1).
-            Some("a committed membership change is not applied yet")
+            Some(
+                "a committed membership change is not applied yet, or compacted entries are not \
+                 reported as applied yet",
+            )
         } else {
             None
         };
@@ -234,7 +237,10 @@ impl<S: Storage> Raft<S> {
             Role::Candidate(candidate) if !is_pre_vote => candidate,
             _ => return,
         };
-        candidate.record(from, !response.rejected);
+        // A voter that answers stale requests refuses them with its current term. So a refusal may
+        // belong to an older request of this node, and must not hide that voter's granted vote.
+        let overwrites_refusal = self.core.settings.answer_stale_requests && !is_pre_vote;
+        candidate.record(from, !response.rejected, overwrites_refusal);
         match self.core.membership.vote_result(|id| candidate.vote_of(id)) {
             VoteResult::Pending => {}
             VoteResult::Lost => self.become_follower(self.core.term(), None),

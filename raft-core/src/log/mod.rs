@@ -342,9 +342,14 @@ impl<S: Storage> Log<S> {
         Ok(())
     }
 
-    /// Whether the log has a membership change that is committed but not applied.
+    /// Whether the log has a membership change that is committed but not applied. The application
+    /// may compact entries before it reports them as applied. Those entries can no longer be read,
+    /// so they count as such a change until the report.
     pub(crate) fn has_unapplied_conf_change(&mut self) -> Result<bool, StorageError> {
-        Ok(!self.conf_changes(self.applied, self.committed)?.is_empty())
+        match self.conf_changes(self.applied, self.committed) {
+            Err(StorageError::Compacted) => Ok(true),
+            changes => Ok(!changes?.is_empty()),
+        }
     }
 
     /// The membership changes in `(after, last]`.

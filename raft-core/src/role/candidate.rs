@@ -12,10 +12,16 @@ pub(crate) struct Candidate {
 }
 
 impl Candidate {
-    /// Records a vote. Only a member's first response counts, so duplicates are harmless.
-    pub(crate) fn record(&mut self, voter: NodeId, granted: bool) {
-        if let Err(slot) = self.slot_of(voter) {
-            self.votes.insert(slot, (voter, granted));
+    /// Records a vote. Only a member's first response counts, so duplicates are harmless. With
+    /// `overwrites_refusal`, a granted vote also counts after that member's refusal.
+    pub(crate) fn record(&mut self, voter: NodeId, granted: bool, overwrites_refusal: bool) {
+        match self.slot_of(voter) {
+            Err(slot) => self.votes.insert(slot, (voter, granted)),
+            Ok(slot) => {
+                if let Some((_, vote)) = self.votes.get_mut(slot) {
+                    *vote |= granted && overwrites_refusal;
+                }
+            }
         }
     }
 

@@ -8,6 +8,9 @@ use crate::support::{
     vote, vote_response, voters, with_learners,
 };
 
+const UNAPPLIED_CHANGE: &str = "a committed membership change is not applied yet, or compacted \
+                                entries are not reported as applied yet";
+
 fn with_pre_vote(config: &mut Config) {
     config.pre_vote = true;
 }
@@ -281,7 +284,7 @@ fn unapplied_committed_conf_change_blocks_a_campaign() {
         let mut node = Member::new(1, &[1, 2, 3]);
         node.step(append_one(2, 1, (0, 0), conf_entry(1, 1, change), 1)).unwrap();
         let why = reason_not_to_campaign(&mut node, |node| node.campaign().unwrap());
-        assert_eq!(why, Some("a committed membership change is not applied yet"), "{change:?}");
+        assert_eq!(why, Some(UNAPPLIED_CHANGE), "{change:?}");
         // An unapplied membership change also blocks the campaign that a leadership transfer
         // requests. Detects mutant 22 in `tests/mutants`.
         node.step(timeout_now(2, 1, 1)).unwrap();
@@ -291,6 +294,22 @@ fn unapplied_committed_conf_change_blocks_a_campaign() {
         node.campaign().unwrap();
         assert_eq!(node.role(), RoleKind::Candidate, "applied: {change:?}");
     }
+}
+
+#[test]
+fn entries_that_are_compacted_before_they_are_reported_as_applied_delay_a_campaign() {
+    let mut node = Member::with_log(1, &[1, 2, 3], &[1, 1, 1], 3);
+    let ready = node.take_ready();
+    node.apply(&ready.committed);
+    node.storage_mut().inner.compact(Index(3)).unwrap();
+    let why = reason_not_to_campaign(&mut node, |node| node.campaign().unwrap());
+    assert_eq!(why, Some(UNAPPLIED_CHANGE));
+    node.step(timeout_now(2, 1, 1)).unwrap();
+    node.tick_times(50);
+    assert_eq!((node.role(), node.term()), (RoleKind::Follower, 1));
+    node.advance(ready).unwrap();
+    node.campaign().unwrap();
+    assert_eq!(node.role(), RoleKind::Candidate);
 }
 
 #[test]
@@ -456,6 +475,63 @@ fn only_the_first_vote_response_of_a_member_counts() {
     node.step(vote_response(3, 1, 1, false)).unwrap();
     node.step(vote_response(3, 1, 1, true)).unwrap();
     assert_eq!(node.role(), RoleKind::Candidate);
+}
+
+/// The role of a candidate among five voters after these responses, each with its sender and
+/// whether it grants the vote.
+fn role_after(is_pre_vote: bool, responses: &[(u64, bool)]) -> RoleKind {
+    let mut node = Member::with(1, &[1, 2, 3, 4, 5], |config| {
+        config.answer_stale_requests = true;
+        config.pre_vote = is_pre_vote;
+    });
+    node.campaign().unwrap();
+    node.drain();
+    for &(from, granted) in responses {
+        let response = match is_pre_vote {
+            // A refused pre-vote carries the voter's own term.
+            true => pre_vote_response(from, 1, u64::from(granted), granted),
+            false => vote_response(from, 1, 1, granted),
+        };
+        node.step(response).unwrap();
+    }
+    node.role()
+}
+
+#[test]
+fn refusal_of_an_older_request_does_not_hide_a_granted_vote() {
+    let mut candidate = Member::with(1, &[1, 2, 3], |c| c.answer_stale_requests = true);
+    let mut voter = Member::with(2, &[1, 2, 3], |c| c.answer_stale_requests = true);
+    let [older, newer] = [(); 2].map(|()| {
+        candidate.campaign().unwrap();
+        candidate.drain().remove(0)
+    });
+    let [grant, refusal] = [newer, older].map(|request| {
+        voter.step(request).unwrap();
+        voter.drain().remove(0)
+    });
+    assert_eq!(refusal.term, grant.term);
+    candidate.step(refusal).unwrap();
+    assert_eq!(candidate.role(), RoleKind::Candidate);
+    candidate.step(grant).unwrap();
+    assert_eq!(candidate.role(), RoleKind::Leader);
+}
+
+#[test]
+fn refusal_does_not_overwrite_a_granted_vote() {
+    assert_eq!(role_after(false, &[(2, true), (2, false), (3, true)]), RoleKind::Leader);
+}
+
+#[test]
+fn lost_election_stays_lost_when_the_votes_are_granted_later() {
+    let responses = [(2, false), (3, false), (4, false), (2, true), (3, true), (4, true)];
+    assert_eq!(role_after(false, &responses), RoleKind::Follower);
+}
+
+#[test]
+fn granted_pre_vote_does_not_overwrite_a_refusal() {
+    let responses = [(2, true), (3, false), (3, true), (4, true)];
+    assert_eq!(role_after(true, &responses[..3]), RoleKind::PreCandidate);
+    assert_eq!(role_after(true, &responses), RoleKind::Candidate);
 }
 
 #[test]

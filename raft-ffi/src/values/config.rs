@@ -132,7 +132,9 @@ pub struct raftcore_config {
     /// Whether the node always responds to a request from an earlier term, so that the sender
     /// learns the current term. 0 selects the behaviour of etcd's raft, which ignores some of these
     /// requests. If check_quorum and pre_vote are both off as well, a leader or candidate may never
-    /// learn the current term, and the group can stall without a leader. Default 1.
+    /// learn the current term, and the group can stall without a leader. With 1, a candidate also
+    /// counts a vote that follows the same voter's refusal, because the refusal may answer an older
+    /// request. Default 1.
     pub answer_stale_requests: u32,
     /// The number of ticks after which a leader assumes that a snapshot without a reported outcome
     /// is lost, and sends it again if the member still lacks it. The timeout doubles with each

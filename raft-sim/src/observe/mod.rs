@@ -6,7 +6,7 @@ mod tests;
 
 use raftcore::{
     Body, Entry, Error, Message, NodeId, Position, ReadOnly, Ready, Reply, RoleKind, Status,
-    Storage, StorageError, VoteRequest,
+    VoteRequest,
 };
 
 use crate::check::acknowledgements::Acknowledgements;
@@ -44,18 +44,7 @@ impl World {
         let Some(node) = &host.node else { return Ok(()) };
         contract::on_fault(host.id, node.fault())?;
         if let Some(error) = error {
-            // A known fault (raft-host/tests/KNOWN_FAULTS.md): a campaign fails while entries are
-            // compacted, but not yet reported as applied.
-            let may_campaign = matches!(input, Input::Tick | Input::Campaign)
-                || matches!(input, Input::Step(Message { body: Body::TimeoutNow, .. }));
-            let status = node.status();
-            let unreported = status.applied.0 + 1..=host.applied;
-            let awaits_report = may_campaign
-                && status.soft_state.role != RoleKind::Leader
-                && matches!(error, Error::Storage(StorageError::Compacted))
-                && node.storage().first_index().is_ok_and(|it| unreported.contains(&(it.0 - 1)));
-            let may_blame_storage =
-                awaits_report || node.storage().reads_fail.get() || !self.plan.is_checked;
+            let may_blame_storage = node.storage().reads_fail.get() || !self.plan.is_checked;
             contract::on_error(host.id, input, error, may_blame_storage)?;
         }
         let (after, last) = (node.status(), node.last_position());
