@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use raftcore::progress::State as ProgressState;
-use raftcore::{Index, PeerStatus};
+use raftcore::{Index, PeerStatus, Status};
 
 use crate::engine::ids::MemberId;
 use crate::types::options::Options;
@@ -240,13 +240,22 @@ impl Schedule {
     }
 
     /// Returns the index after which log entries must be kept, so that lagging members can catch
-    /// up. This covers members that were sent a snapshot, and members in normal replication.
-    pub(crate) fn needed_after(&self, peers: &[PeerStatus]) -> Option<Index> {
+    /// up. This covers members that were sent a snapshot, members in normal replication, and probed
+    /// members that are in contact and need no snapshot.
+    pub(crate) fn needed_after(&self, status: &Status) -> Option<Index> {
+        let peers = &status.progress;
         let from = |hold: &Hold| {
             Some(hold.member.progress_in(peers)?.progress.match_index().max(hold.from))
         };
         let progress = peers.iter().map(|peer| &peer.progress);
-        let following = progress.filter(|it| matches!(it.state(), ProgressState::Replicate { .. }));
+        let following = progress.filter(|it| match it.state() {
+            // A member is probed after each new connection. If its next entry is already gone,
+            // keeping the later entries would only take space.
+            ProgressState::Probe => {
+                it.is_recent_active() && it.match_index().next() >= status.first_index
+            }
+            state => matches!(state, ProgressState::Replicate { .. }),
+        });
         following.map(|it| it.match_index()).chain(self.held.iter().filter_map(from)).min()
     }
 
@@ -271,4 +280,54 @@ struct Hold {
     /// The member's lag, in entries, measured each time the leader stores a new snapshot. `None`
     /// until the first measurement after the snapshot transfer to this member has ended.
     lag: Option<u64>,
+}
+
+#[cfg(test)]
+mod tests {
+    use raftcore::{
+        AppendResponse, Body, ConfState, Config, MemoryStorage, Message, Node, NodeId, VoteResponse,
+    };
+
+    use super::*;
+
+    fn respond(leader: &mut Node<MemoryStorage>, from: u64, body: Body) {
+        let (to, term) = (leader.id(), leader.status().hard_state.term);
+        leader.step(Message { to, from: NodeId::new(from).unwrap(), term, body }).unwrap();
+    }
+
+    fn drain(node: &mut Node<MemoryStorage>) {
+        while let Some(ready) = node.ready().unwrap() {
+            node.storage_mut().persist(&ready).unwrap();
+            node.advance(ready).unwrap();
+        }
+    }
+
+    #[test]
+    fn entries_are_kept_for_a_probed_member_that_is_in_contact_and_needs_no_snapshot() {
+        let mut config = Config::new(1, 1);
+        config.pre_vote = false;
+        let storage = MemoryStorage::with_conf_state(ConfState::with_voters(vec![1, 2, 3]));
+        let mut leader = Node::new(&config, storage).unwrap();
+        leader.campaign().unwrap();
+        drain(&mut leader);
+        respond(&mut leader, 2, Body::VoteResponse(VoteResponse::default()));
+        for _ in 2..=5 {
+            leader.propose("command").unwrap();
+        }
+        drain(&mut leader);
+        let stored =
+            |at| Body::AppendResponse(AppendResponse { index: Index(at), rejection: None });
+        let needed = |leader: &Node<_>| Schedule::default().needed_after(&leader.status());
+        respond(&mut leader, 2, stored(5));
+        drain(&mut leader);
+        assert_eq!(needed(&leader), Some(Index(5)), "member 3 has not answered");
+
+        respond(&mut leader, 3, stored(2));
+        leader.report_unreachable(NodeId::new(3).unwrap()).unwrap();
+        assert!(matches!(leader.status().progress[2].progress.state(), ProgressState::Probe));
+        leader.storage_mut().compact(Index(2)).unwrap();
+        assert_eq!(needed(&leader), Some(Index(2)));
+        leader.storage_mut().compact(Index(3)).unwrap();
+        assert_eq!(needed(&leader), Some(Index(5)), "member 3 needs a snapshot anyway");
+    }
 }

@@ -136,7 +136,7 @@ impl Running {
     /// On the leader: the index after which the log must be retained for a member that is catching
     /// up.
     pub(crate) fn needed_after(&self) -> Option<Index> {
-        self.snapshots.needed_after(&self.node.status().progress)
+        self.snapshots.needed_after(&self.node.status())
     }
 
     /// Starts the background job that writes a snapshot: from a point-in-time copy of the state if
