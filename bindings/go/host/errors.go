@@ -27,9 +27,10 @@ var (
 var ErrRequestIDReused = errors.New("the request id was used for another command")
 
 // Rejection is the error that [StateMachine.Apply] returns to reject a command, before it has
-// changed any state. The caller of Propose gets the same error: find it with [errors.As]. A read
-// fails with a Rejection when [Querier.Query] or the read function panics. A retried request fails
-// with a Rejection if its command was skipped with [Group.SkipCommand].
+// changed any state. The caller of Propose gets the same error: find it with [errors.As], or
+// compare it with a constant by [errors.Is]. A read fails with a Rejection when [Querier.Query] or
+// the read function panics. A retried request fails with a Rejection if its command was skipped
+// with [Group.SkipCommand].
 type Rejection string
 
 func (r Rejection) Error() string { return string(r) }

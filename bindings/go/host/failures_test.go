@@ -137,6 +137,38 @@ type brokenDurable struct{ broken }
 func (b *brokenDurable) Persist([]byte) error       { return b.pass("Persist") }
 func (b *brokenDurable) Persisted() ([]byte, error) { return nil, b.pass("Persisted") }
 
+// failingBatcher puts an error into the result of its command.
+type failingBatcher struct{ list }
+
+func (*failingBatcher) ApplyMany(_ []Command, results []Result) error {
+	results[0].Err = errors.New("on purpose")
+	return nil
+}
+
+func TestAStopSuggestsARejectionOnlyForAnErrorThatTheProgramReturnedForACommand(t *testing.T) {
+	const hint = "return a host.Rejection, but only if every member gets this error and nothing " +
+		"has changed"
+	for _, test := range []struct {
+		name, command string
+		machine       StateMachine
+		hasHint       bool
+	}{
+		{"error", "fail", &list{}, true},
+		{"error in a result", "", &failingBatcher{}, true},
+		{"panic", "panic", &list{}, false},
+		{"error of a batch", "", &brokenBatcher{&broken{method: "ApplyMany"}}, false},
+		{"panic in a batch", "", &brokenBatcher{&broken{method: "ApplyMany", panics: true}}, false},
+		{"undecodable command", `{"Currency": "EUR"}`, Untyped(newBank()), false},
+	} {
+		_, group := open(t, t.TempDir(), alone(), test.machine)
+		_, err := group.Propose(t.Context(), []byte(test.command))
+		fails(t, err, ErrOutcomeUnknown, "")
+		if err != nil && strings.Contains(err.Error(), hint) != test.hasHint {
+			t.Errorf("%s: %v", test.name, err)
+		}
+	}
+}
+
 func TestAPanicInAReadReachesTheCaller(t *testing.T) {
 	_, group := open(t, t.TempDir(), alone(), &broken{method: "Query", panics: true})
 	_, err := group.Read(context.Background(), nil)

@@ -2,9 +2,11 @@ package host
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/raftcore/raftcore/bindings/go/host/internal/capi"
@@ -180,11 +182,12 @@ func (a adapter) applyEach(commands []capi.Command, applied []capi.Applied) {
 	i := 0
 	defer func() {
 		if p := recover(); p != nil {
-			applied[i] = toApplied(nil, a.panicked(p))
+			applied[i] = stopped(a.panicked(p).Error())
 		}
 	}()
 	for ; i < len(commands); i++ {
-		applied[i] = toApplied(a.StateMachine.Apply(commands[i].Data, atOf(commands[i])))
+		answer, err := a.StateMachine.Apply(commands[i].Data, atOf(commands[i]))
+		applied[i] = toApplied(commands[i].Index, answer, err)
 		if applied[i].Status == capi.StatusStorage || i == len(commands)-1 {
 			return
 		}
@@ -212,20 +215,19 @@ func (a adapter) applyMany(batcher Batcher, commands []capi.Command, applied []c
 		batch[i], results[i].Answer = Command{command.Data, atOf(command)}, marks[i:i:i+1]
 	}
 	hasPanicked, err := a.callBatcher(batcher, batch, results)
+	failed := 0 // The command to blame if there is an error.
 	if hasPanicked {
-		failed := firstUnset(results, marks)
-		if failed < 0 {
+		if failed = firstUnset(results, marks); failed < 0 {
 			return err
 		}
-		results[failed].Err = err
-	} else if err != nil {
-		if len(commands) > 1 {
-			return err
-		}
-		results[0].Err = errors.New(err.Error())
+	} else if err != nil && len(commands) > 1 {
+		return err
 	}
 	for i, result := range results {
-		applied[i] = toApplied(result.Answer, result.Err)
+		applied[i] = toApplied(commands[i].Index, result.Answer, result.Err)
+	}
+	if err != nil {
+		applied[failed] = stopped(err.Error())
 	}
 	return nil
 }
@@ -258,14 +260,31 @@ func atOf(command capi.Command) At {
 	return At{Index: command.Index, Time: accepted, Term: command.Term}
 }
 
-func toApplied(answer []byte, err error) capi.Applied {
+// rejectionHint follows an error of Apply. It states the conditions, because members would diverge
+// if one of them rejected a command for a local failure.
+const rejectionHint = "; to give this error to the caller instead, return a host.Rejection, but " +
+	"only if every member gets this error and nothing has changed"
+
+// toApplied converts what the state machine has returned for the command with this index.
+func toApplied(index uint64, answer []byte, err error) capi.Applied {
 	if err == nil {
 		return capi.Applied{Data: answer}
 	}
 	if rejection, ok := errors.AsType[Rejection](err); ok {
 		return capi.Applied{Status: capi.StatusRejected, Data: []byte(rejection)}
 	}
-	return capi.Applied{Status: capi.StatusStorage, Data: []byte(err.Error())}
+	reason := err.Error()
+	// A newer program may decode the command, so rejecting it would make the members diverge. These
+	// words are those of untyped.Apply, which the host also matches.
+	if strings.Contains(reason, fmt.Sprintf("command %d cannot be decoded", index)) {
+		return stopped(reason)
+	}
+	return stopped(reason + rejectionHint)
+}
+
+// stopped is the outcome of a command that stops this member.
+func stopped(reason string) capi.Applied {
+	return capi.Applied{Status: capi.StatusStorage, Data: []byte(reason)}
 }
 
 func (a adapter) Query(query []byte) []byte {
