@@ -154,7 +154,8 @@ extern "C" {
  * At shutdown, call raftcore_node_destroy and raftcore_storage_destroy. A long-running program also
  * compacts its log, with raftcore_storage_create_snapshot and raftcore_storage_compact. At a
  * restart it must then restore its state from the stored snapshot and set raftcore_config.applied
- * before it creates the node: see raftcore_storage_open.
+ * before it creates the node: see raftcore_storage_open. A program that supplies its storage
+ * through callbacks does the writing and compacting itself: see the chapter "Custom storage".
  *
  * The variants of raftcore_node_step and raftcore_node_propose are for batches, for members that
  * share one process, and for language bindings. A C program can skip every function whose comment
@@ -562,7 +563,8 @@ typedef struct raftcore_entry {
 } raftcore_entry;
 
 /// An array of entries in log order. Index it with raftcore_entry_at. When you pass one in, set
-/// stride to sizeof(raftcore_entry).
+/// stride to sizeof(raftcore_entry). A storage callback's zero stride may show only in the node's
+/// log: see raftcore_entries_fn.
 typedef struct raftcore_entries {
     /// The first element; may be NULL when count is 0.
     const raftcore_entry *items;
@@ -751,7 +753,8 @@ typedef struct raftcore_snapshot {
     uint64_t index;
     /// The term of the last entry that the snapshot covers.
     uint64_t term;
-    /// The membership as of the last entry that the snapshot covers. Never NULL.
+    /// The membership as of the last entry that the snapshot covers. Never NULL. A storage
+    /// callback's NULL shows only in the node's log: see raftcore_snapshot_fn.
     const raftcore_conf_state *conf_state;
     /// The application's state, in the application's own format.
     raftcore_slice data;
@@ -1043,7 +1046,9 @@ typedef struct raftcore_config {
     /// Whether the node always responds to a request from an earlier term, so that the sender
     /// learns the current term. 0 selects the behaviour of etcd's raft, which ignores some of these
     /// requests. If check_quorum and pre_vote are both off as well, a leader or candidate may never
-    /// learn the current term, and the group can stall without a leader. Default 1.
+    /// learn the current term, and the group can stall without a leader. With 1, a candidate also
+    /// counts a vote that follows the same voter's refusal, because the refusal may answer an older
+    /// request. Default 1.
     uint32_t answer_stale_requests;
     /// The number of ticks after which a leader assumes that a snapshot without a reported outcome
     /// is lost, and sends it again if the member still lacks it. The timeout doubles with each
@@ -1066,13 +1071,13 @@ raftcore_status raftcore_config_init(raftcore_config *config,
 /* ------------------------------------------------------------------------------------------------
  * Storage.
  *
- * A node reads its log from a storage, and never writes to it. The application writes each Ready
- * to the storage with raftcore_node_persist. There are three kinds of storage:
+ * A node reads its log from a storage, and never writes to it. There are three kinds of storage.
+ * The application writes each Ready to the first two with raftcore_node_persist:
  *
  * - a durable storage in a folder on disk: see raftcore_storage_open;
  * - a memory storage, for tests and for applications that write their own log and load it into the
  *   storage at startup;
- * - a table of callbacks that read the application's own log.
+ * - a table of callbacks that read the application's own log: see "Custom storage".
  *
  * A storage is used by one node at a time. It is reference-counted, so the node and the
  * application's storage handle may be destroyed in either order. Storage functions may be called
@@ -1204,9 +1209,25 @@ raftcore_status raftcore_storage_snapshot(const raftcore_storage *storage,
 
 /* ------------------------------------------------------------------------------------------------
  * Custom storage.
+ *
+ * Callbacks let a node read the application's own log. The application does all writing itself, so
+ * raftcore_node_persist, raftcore_storage_create_snapshot and raftcore_storage_compact do not
+ * apply. It writes each Ready to its log before it advances the Ready. To compact, it stores its
+ * state with the index, term and membership of the last applied entry, and then drops entries up
+ * to that index. The callbacks must still return the term of the last dropped entry.
+ *
+ * Call raftcore_node_set_log. If a read for a message to another member fails, no call returns
+ * the error: the node logs it and skips the message, and that member does not catch up.
  * --------------------------------------------------------------------------------------------- */
 
 /// Reads the stored hard state and membership. Both are empty in a new storage.
+///
+/// Return the membership as of raftcore_config.applied, because the node hands out the later
+/// changes again. If the application restores its state from its snapshot, that is the snapshot's
+/// membership, which is empty before the first snapshot. Set raftcore_config.applied and
+/// raftcore_config.membership_index to the snapshot's index. If the application's state is durable
+/// by itself, store with it the result of each raftcore_node_apply_conf_change_entry, and return
+/// the last one. Set both fields to the index of the last entry that this state contains.
 typedef raftcore_status (*raftcore_initial_state_fn)(void *user_data,
                                                      raftcore_hard_state *hard_state,
                                                      raftcore_conf_state *conf_state,
@@ -1218,6 +1239,12 @@ typedef raftcore_status (*raftcore_initial_state_fn)(void *user_data,
 /// RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE instead of waiting for a disk. The node's call then fails
 /// with that status, and an append that needs the entries is retried later, or by
 /// raftcore_node_retry_appends.
+///
+/// It may return fewer entries than fit, and the node then asks for the rest. Encoding adds at most
+/// 32 bytes to an entry's payload.
+///
+/// The stride of entries starts as zero: set it to sizeof(raftcore_entry). Otherwise a leader
+/// cannot send stored entries, and says so only in its log, which is off by default.
 typedef raftcore_status (*raftcore_entries_fn)(void *user_data,
                                                uint64_t low,
                                                uint64_t high,
@@ -1238,7 +1265,11 @@ typedef raftcore_status (*raftcore_index_fn)(void *user_data,
                                              raftcore_error *error);
 
 /// Reads the latest snapshot. Returns RAFTCORE_ERR_SNAPSHOT_UNAVAILABLE while the snapshot is being
-/// created; the node then asks again later.
+/// created; the node then asks again later. If there is no snapshot, leave the output empty.
+///
+/// The conf_state of snapshot starts as NULL: point it at a membership whose struct_size is set.
+/// Otherwise a leader cannot send the snapshot, and says so only in its log, which is off by
+/// default.
 typedef raftcore_status (*raftcore_snapshot_fn)(void *user_data,
                                                 raftcore_snapshot *snapshot,
                                                 raftcore_error *error);
@@ -1257,7 +1288,8 @@ typedef void (*raftcore_finalizer_fn)(void *user_data);
 /// numbers are zero and arrays have no elements. A callback must not write beyond the struct_size
 /// of an output struct. It must set an array's stride to the size of one element. The application
 /// keeps ownership of the data that an output points to. That data must stay valid until any of the
-/// storage's callbacks is called again; the library copies the data before then.
+/// storage's callbacks is called again, or until the call that needed the data returns. The library
+/// copies the data before then.
 ///
 /// A callback must not call into the node that is calling it (RAFTCORE_ERR_REENTRY), nor wait for a
 /// thread that does. It must not longjmp; a C++ exception that escapes from it aborts the process.
@@ -1266,9 +1298,9 @@ typedef struct raftcore_storage_callbacks {
     size_t struct_size;
     /// Passed as the first argument to every callback.
     void *user_data;
-    /// The stored hard state and membership.
+    /// The stored hard state, and the membership as of raftcore_config.applied.
     raftcore_initial_state_fn initial_state;
-    /// Reads a range of entries.
+    /// Reads a range of entries, and sets their stride.
     raftcore_entries_fn entries;
     /// The term of one entry.
     raftcore_term_fn term;
@@ -1276,7 +1308,7 @@ typedef struct raftcore_storage_callbacks {
     raftcore_index_fn first_index;
     /// The index of the last entry; the snapshot's index if there is no entry.
     raftcore_index_fn last_index;
-    /// The latest snapshot.
+    /// The latest snapshot, with its conf_state.
     raftcore_snapshot_fn snapshot;
     /// Called exactly once, when neither the application nor a node uses the storage any more: on
     /// the thread of the last raftcore_storage_destroy or raftcore_node_destroy. It may use other
@@ -1953,9 +1985,10 @@ typedef struct raftcore_read_states {
 ///
 /// 1. send the Ready's messages (for example a leader's appends), which need not wait for the disk
 ///    write;
-/// 2. persist snapshot, entries and hard_state with raftcore_node_persist. An application that has
-///    its own log first writes these three to that log, in this order and if possible in one
-///    transaction, and syncs if must_sync is set;
+/// 2. persist snapshot, entries and hard_state. With a data folder, call raftcore_node_persist. An
+///    application that has its own log writes these three to that log, in this order and if
+///    possible in one transaction, and syncs if must_sync is set. With a memory storage, it then
+///    calls raftcore_node_persist. With callbacks it does not, because they read that log;
 /// 3. send messages_after_sync, once the snapshot, entries and hard_state of step 2 are durable;
 /// 4. restore the application's state from snapshot, then apply the committed entries in order:
 ///    pass normal entries to the application, and membership changes to

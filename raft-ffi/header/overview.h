@@ -147,7 +147,8 @@ extern "C" {
  * At shutdown, call raftcore_node_destroy and raftcore_storage_destroy. A long-running program also
  * compacts its log, with raftcore_storage_create_snapshot and raftcore_storage_compact. At a
  * restart it must then restore its state from the stored snapshot and set raftcore_config.applied
- * before it creates the node: see raftcore_storage_open.
+ * before it creates the node: see raftcore_storage_open. A program that supplies its storage
+ * through callbacks does the writing and compacting itself: see the chapter "Custom storage".
  *
  * The variants of raftcore_node_step and raftcore_node_propose are for batches, for members that
  * share one process, and for language bindings. A C program can skip every function whose comment

@@ -65,9 +65,10 @@ pub struct raftcore_read_states {
 ///
 /// 1. send the Ready's messages (for example a leader's appends), which need not wait for the disk
 ///    write;
-/// 2. persist snapshot, entries and hard_state with raftcore_node_persist. An application that has
-///    its own log first writes these three to that log, in this order and if possible in one
-///    transaction, and syncs if must_sync is set;
+/// 2. persist snapshot, entries and hard_state. With a data folder, call raftcore_node_persist. An
+///    application that has its own log writes these three to that log, in this order and if
+///    possible in one transaction, and syncs if must_sync is set. With a memory storage, it then
+///    calls raftcore_node_persist. With callbacks it does not, because they read that log;
 /// 3. send messages_after_sync, once the snapshot, entries and hard_state of step 2 are durable;
 /// 4. restore the application's state from snapshot, then apply the committed entries in order:
 ///    pass normal entries to the application, and membership changes to

@@ -19,6 +19,13 @@ use crate::values::membership::{self, raftcore_conf_state};
 use crate::values::snapshot::{self, raftcore_snapshot};
 
 /// Reads the stored hard state and membership. Both are empty in a new storage.
+///
+/// Return the membership as of raftcore_config.applied, because the node hands out the later
+/// changes again. If the application restores its state from its snapshot, that is the snapshot's
+/// membership, which is empty before the first snapshot. Set raftcore_config.applied and
+/// raftcore_config.membership_index to the snapshot's index. If the application's state is durable
+/// by itself, store with it the result of each raftcore_node_apply_conf_change_entry, and return
+/// the last one. Set both fields to the index of the last entry that this state contains.
 pub type raftcore_initial_state_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -34,6 +41,12 @@ pub type raftcore_initial_state_fn = Option<
 /// RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE instead of waiting for a disk. The node's call then fails
 /// with that status, and an append that needs the entries is retried later, or by
 /// raftcore_node_retry_appends.
+///
+/// It may return fewer entries than fit, and the node then asks for the rest. Encoding adds at most
+/// 32 bytes to an entry's payload.
+///
+/// The stride of entries starts as zero: set it to sizeof(raftcore_entry). Otherwise a leader
+/// cannot send stored entries, and says so only in its log, which is off by default.
 pub type raftcore_entries_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -66,7 +79,11 @@ pub type raftcore_index_fn = Option<
 >;
 
 /// Reads the latest snapshot. Returns RAFTCORE_ERR_SNAPSHOT_UNAVAILABLE while the snapshot is being
-/// created; the node then asks again later.
+/// created; the node then asks again later. If there is no snapshot, leave the output empty.
+///
+/// The conf_state of snapshot starts as NULL: point it at a membership whose struct_size is set.
+/// Otherwise a leader cannot send the snapshot, and says so only in its log, which is off by
+/// default.
 pub type raftcore_snapshot_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -89,7 +106,8 @@ pub type raftcore_finalizer_fn = Option<unsafe extern "C-unwind" fn(user_data: *
 /// numbers are zero and arrays have no elements. A callback must not write beyond the struct_size
 /// of an output struct. It must set an array's stride to the size of one element. The application
 /// keeps ownership of the data that an output points to. That data must stay valid until any of the
-/// storage's callbacks is called again; the library copies the data before then.
+/// storage's callbacks is called again, or until the call that needed the data returns. The library
+/// copies the data before then.
 ///
 /// A callback must not call into the node that is calling it (RAFTCORE_ERR_REENTRY), nor wait for a
 /// thread that does. It must not longjmp; a C++ exception that escapes from it aborts the process.
@@ -100,9 +118,9 @@ pub struct raftcore_storage_callbacks {
     pub struct_size: usize,
     /// Passed as the first argument to every callback.
     pub user_data: *mut c_void,
-    /// The stored hard state and membership.
+    /// The stored hard state, and the membership as of raftcore_config.applied.
     pub initial_state: raftcore_initial_state_fn,
-    /// Reads a range of entries.
+    /// Reads a range of entries, and sets their stride.
     pub entries: raftcore_entries_fn,
     /// The term of one entry.
     pub term: raftcore_term_fn,
@@ -110,7 +128,7 @@ pub struct raftcore_storage_callbacks {
     pub first_index: raftcore_index_fn,
     /// The index of the last entry; the snapshot's index if there is no entry.
     pub last_index: raftcore_index_fn,
-    /// The latest snapshot.
+    /// The latest snapshot, with its conf_state.
     pub snapshot: raftcore_snapshot_fn,
     /// Called exactly once, when neither the application nor a node uses the storage any more: on
     /// the thread of the last raftcore_storage_destroy or raftcore_node_destroy. It may use other

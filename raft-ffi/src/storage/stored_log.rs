@@ -1,12 +1,12 @@
 //! Storage.
 //!
-//! A node reads its log from a storage, and never writes to it. The application writes each Ready
-//! to the storage with raftcore_node_persist. There are three kinds of storage:
+//! A node reads its log from a storage, and never writes to it. There are three kinds of storage.
+//! The application writes each Ready to the first two with raftcore_node_persist:
 //!
 //! - a durable storage in a folder on disk: see raftcore_storage_open;
 //! - a memory storage, for tests and for applications that write their own log and load it into the
 //!   storage at startup;
-//! - a table of callbacks that read the application's own log.
+//! - a table of callbacks that read the application's own log: see "Custom storage".
 //!
 //! A storage is used by one node at a time. It is reference-counted, so the node and the
 //! application's storage handle may be destroyed in either order. Storage functions may be called

@@ -46,7 +46,8 @@ pub struct raftcore_entry {
 }
 
 /// An array of entries in log order. Index it with raftcore_entry_at. When you pass one in, set
-/// stride to sizeof(raftcore_entry).
+/// stride to sizeof(raftcore_entry). A storage callback's zero stride may show only in the node's
+/// log: see raftcore_entries_fn.
 #[repr(C)]
 #[derive(Clone, Copy)]
 pub struct raftcore_entries {

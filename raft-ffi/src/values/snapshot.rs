@@ -25,7 +25,8 @@ pub struct raftcore_snapshot {
     pub index: u64,
     /// The term of the last entry that the snapshot covers.
     pub term: u64,
-    /// The membership as of the last entry that the snapshot covers. Never NULL.
+    /// The membership as of the last entry that the snapshot covers. Never NULL. A storage
+    /// callback's NULL shows only in the node's log: see raftcore_snapshot_fn.
     pub conf_state: *const raftcore_conf_state,
     /// The application's state, in the application's own format.
     pub data: raftcore_slice,
