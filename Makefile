@@ -102,6 +102,7 @@ dist: ### everything that a release publishes, in dist: packages for every langu
 test-dist: ### install and use what make dist has written, also under emulators
 	tests/packages/dist/release
 	tests/packages/dist/c dist
+	tests/packages/dist/go-static
 	tools/platforms/run --packages
 
 check: tidy ## format, lints and tidy: two minutes the first time

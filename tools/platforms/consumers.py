@@ -31,7 +31,7 @@ def empty_apple_libraries(folder: Path) -> str:
     for name in ("libresolv", "CoreFoundation.framework/CoreFoundation"):
         stub = folder / f"{name}.tbd"
         stub.parent.mkdir(exist_ok=True)
-        stub.write_text("--- !tapi-tbd\ntbd-version: 4\ntargets: [ arm64-macos ]\n"
+        stub.write_text("--- !tapi-tbd\ntbd-version: 4\ntargets: [ arm64-macos, x86_64-macos ]\n"
                         f"install-name: '/{name}'\n...\n")
     return f"-L{folder} -F{folder}"
 
@@ -111,6 +111,7 @@ class Consumers:
         With `proxy`, it uses the released module from that module proxy."""
         folder = self.folder("go")
         shutil.copy(ROOT / "tests/packages/install/consumer/go/main.go", folder)
+        (folder / "host.go").write_text(f'package main\n\nimport _ "{GO_MODULE}/host"\n')
         system, processor = self.platform.go
         variables = {"GOOS": system, "GOARCH": processor, "CGO_ENABLED": "1", "GOSUMDB": "off",
                      "GOFLAGS": "-modcacherw -trimpath -mod=mod"}

@@ -138,7 +138,7 @@ PLATFORMS = [
     Platform("wasm32", "wasm32-unknown-unknown", ("check_core",)),
 ]
 # The platforms for which `make dist` writes packages.
-PACKAGED = ["windows", "linux-arm64", "musl", "musl-arm64"]
+PACKAGED = ["windows", "linux-arm64", "musl", "musl-arm64", "macos-arm64", "macos-x86-64"]
 
 
 def this_machine() -> Platform:

@@ -220,6 +220,13 @@ class Tests:
 
     def packages(self) -> Result:
         """Tests the packages that `make dist` has written for this platform."""
+        if self.platform.is_macos:  # Only the Go module has a library for it.
+            with self.consumers("packages") as user:
+
+                def go_module() -> None:
+                    user.go(DIST / "go")
+
+                return self.attempt(go_module)
         name = re.sub("-(unknown|pc)-", "-", self.platform.target)
         archives = list(DIST.glob(f"c/raftcore-*-{name}.tar.xz"))
         if len(archives) != 1:
