@@ -6,6 +6,7 @@
 
 mod arguments;
 mod call;
+mod elections;
 mod known;
 mod pair;
 mod plan;

@@ -8,6 +8,7 @@ use raftcore::{Body, ConfState};
 
 use crate::arguments::{self, IDS};
 use crate::call::{Call, LaterCall, NodeCall};
+use crate::elections;
 use crate::pair::{End, Founding, Pair};
 use crate::program::{Program, World};
 use crate::random::Choices;
@@ -25,7 +26,10 @@ pub const REACHED: [&str; 7] = [
     "wrong orders",
 ];
 
-pub fn play(pair: Pair<'_>, seed: u64) -> Result<(), End> {
+pub fn play(mut pair: Pair<'_>, seed: u64) -> Result<(), End> {
+    if seed == 1 {
+        elections::play(&mut pair)?;
+    }
     let mut random = Rng::with_seed(seed);
     let options = arguments::options(&mut random, pair.comparison.old);
     // Both versions must write identical entries. But when the current core encodes a membership

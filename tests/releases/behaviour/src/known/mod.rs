@@ -74,6 +74,7 @@ const LISTS: &[(RangeInclusive<Version>, &[StorageKind], &[Known])] = &[
     (V0_1_0..=V0_1_2, &[Memory, Durable], founders::KNOWN),
     (V0_1_1..=V0_1_3, &[Memory, Durable], v0_1_3::OF_RESTART),
     (V0_1_0..=V0_1_6, &[Memory, Durable], v0_1_6::IN_ALL),
+    (V0_1_1..=V0_1_6, &[Memory, Durable], v0_1_6::OF_VOTES),
 ];
 
 pub fn of(comparison: Comparison) -> impl Iterator<Item = &'static Known> {
