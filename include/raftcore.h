@@ -1243,8 +1243,9 @@ typedef raftcore_status (*raftcore_initial_state_fn)(void *user_data,
 /// It may return fewer entries than fit, and the node then asks for the rest. Encoding adds at most
 /// 32 bytes to an entry's payload.
 ///
-/// The stride of entries starts as zero: set it to sizeof(raftcore_entry). Otherwise a leader
-/// cannot send stored entries, and says so only in its log, which is off by default.
+/// Set the stride of entries to sizeof(raftcore_entry), also when you assign the whole struct. With
+/// a zero stride, a leader cannot send stored entries, and says so only in its log, which is off by
+/// default.
 typedef raftcore_status (*raftcore_entries_fn)(void *user_data,
                                                uint64_t low,
                                                uint64_t high,

@@ -45,8 +45,9 @@ pub type raftcore_initial_state_fn = Option<
 /// It may return fewer entries than fit, and the node then asks for the rest. Encoding adds at most
 /// 32 bytes to an entry's payload.
 ///
-/// The stride of entries starts as zero: set it to sizeof(raftcore_entry). Otherwise a leader
-/// cannot send stored entries, and says so only in its log, which is off by default.
+/// Set the stride of entries to sizeof(raftcore_entry), also when you assign the whole struct. With
+/// a zero stride, a leader cannot send stored entries, and says so only in its log, which is off by
+/// default.
 pub type raftcore_entries_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
