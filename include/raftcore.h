@@ -1214,7 +1214,7 @@ raftcore_status raftcore_storage_snapshot(const raftcore_storage *storage,
  * raftcore_node_persist, raftcore_storage_create_snapshot and raftcore_storage_compact do not
  * apply. It writes each Ready to its log before it advances the Ready. To compact, it stores its
  * state with the index, term and membership of the last applied entry, and then drops entries up
- * to that index. The callbacks must still return the term of the last dropped entry.
+ * to that index, or fewer. The callbacks must still return the term of the last dropped entry.
  *
  * Call raftcore_node_set_log. If a read for a message to another member fails, no call returns
  * the error: the node logs it and skips the message, and that member does not catch up.
@@ -1225,9 +1225,12 @@ raftcore_status raftcore_storage_snapshot(const raftcore_storage *storage,
 /// Return the membership as of raftcore_config.applied, because the node hands out the later
 /// changes again. If the application restores its state from its snapshot, that is the snapshot's
 /// membership, which is empty before the first snapshot. Set raftcore_config.applied and
-/// raftcore_config.membership_index to the snapshot's index. If the application's state is durable
-/// by itself, store with it the result of each raftcore_node_apply_conf_change_entry, and return
-/// the last one. Set both fields to the index of the last entry that this state contains.
+/// raftcore_config.membership_index to the snapshot's index.
+///
+/// If the application's state is durable by itself, store the membership with it: that of each
+/// restored snapshot, and each one that raftcore_node_apply_conf_change_entry gives. Return the
+/// last of these, and set both fields to the index of the last entry that the state contains. A
+/// crash can leave the stored snapshot newer than the state: then restore the snapshot first.
 typedef raftcore_status (*raftcore_initial_state_fn)(void *user_data,
                                                      raftcore_hard_state *hard_state,
                                                      raftcore_conf_state *conf_state,
@@ -1244,8 +1247,8 @@ typedef raftcore_status (*raftcore_initial_state_fn)(void *user_data,
 /// 32 bytes to an entry's payload.
 ///
 /// Set the stride of entries to sizeof(raftcore_entry), also when you assign the whole struct. With
-/// a zero stride, a leader cannot send stored entries, and says so only in its log, which is off by
-/// default.
+/// a zero stride, a leader cannot send stored entries. That shows only in sends_skipped and in its
+/// log, which is off by default.
 typedef raftcore_status (*raftcore_entries_fn)(void *user_data,
                                                uint64_t low,
                                                uint64_t high,
@@ -1254,7 +1257,8 @@ typedef raftcore_status (*raftcore_entries_fn)(void *user_data,
                                                raftcore_error *error);
 
 /// Reads the term of the entry at index, which lies between the first index minus one and the
-/// last index.
+/// last index. The term of index 0 is 0. For other indexes, return the errors of
+/// raftcore_entries_fn.
 typedef raftcore_status (*raftcore_term_fn)(void *user_data,
                                             uint64_t index,
                                             uint64_t *term,
@@ -1269,8 +1273,8 @@ typedef raftcore_status (*raftcore_index_fn)(void *user_data,
 /// created; the node then asks again later. If there is no snapshot, leave the output empty.
 ///
 /// The conf_state of snapshot starts as NULL: point it at a membership whose struct_size is set.
-/// Otherwise a leader cannot send the snapshot, and says so only in its log, which is off by
-/// default.
+/// Otherwise a leader cannot send the snapshot. That shows only in sends_skipped and in its log,
+/// which is off by default.
 typedef raftcore_status (*raftcore_snapshot_fn)(void *user_data,
                                                 raftcore_snapshot *snapshot,
                                                 raftcore_error *error);
@@ -1306,6 +1310,7 @@ typedef struct raftcore_storage_callbacks {
     /// The term of one entry.
     raftcore_term_fn term;
     /// The index of the first stored entry; the snapshot's index plus one if there is no entry.
+    /// It is 1 in a new storage.
     raftcore_index_fn first_index;
     /// The index of the last entry; the snapshot's index if there is no entry.
     raftcore_index_fn last_index;
@@ -1339,7 +1344,7 @@ typedef int32_t raftcore_log_level;
 #define RAFTCORE_LOG_INFO 1
 /// Something is wrong; the node continues.
 #define RAFTCORE_LOG_WARN 2
-/// The node cannot continue.
+/// The node cannot continue, or cannot do a part of its work, such as a read for another member.
 #define RAFTCORE_LOG_ERROR 3
 
 /// Receives a log line. text has len bytes of UTF-8, is NUL-terminated, and is valid during the

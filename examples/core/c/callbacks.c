@@ -33,7 +33,7 @@ struct record {
 static struct member {
     uint64_t id;
     raftcore_node *node; /* NULL while the member is stopped */
-    char path[32];
+    char path[32], new_path[32];
     int file;
     struct head head; /* a copy of the file's head */
     raftcore_conf_state *snapshot_members;
@@ -90,20 +90,20 @@ static bool read_record(const struct member *m, uint64_t index, struct record *r
 static void store(struct member *m, struct head head, raftcore_entries added) {
     uint64_t last_kept = head.last_index;
     head.last_index += added.count;
-    FILE *file = fopen("new", "wb");
-    require(file != NULL && fwrite(&head, sizeof head, 1, file) == 1, "new");
+    FILE *file = fopen(m->new_path, "wb");
+    require(file != NULL && fwrite(&head, sizeof head, 1, file) == 1, m->new_path);
     for (uint64_t index = head.snapshot_index + 1; index <= last_kept; index++) {
         struct record record;
         require(read_record(m, index, &record), m->path);
-        require(fwrite(&record, sizeof record, 1, file) == 1, "new");
+        require(fwrite(&record, sizeof record, 1, file) == 1, m->new_path);
     }
     for (const raftcore_entry *e = NULL; (e = raftcore_entry_next(&added, e));) {
         struct record record = {.term = e->term, .kind = e->kind, .len = (uint32_t)e->data.len};
         copy_bytes(record.data, e->data.data, e->data.len);
-        require(fwrite(&record, sizeof record, 1, file) == 1, "new");
+        require(fwrite(&record, sizeof record, 1, file) == 1, m->new_path);
     }
-    require(fflush(file) == 0 && fsync(fileno(file)) == 0 && fclose(file) == 0, "new");
-    require(rename("new", m->path) == 0, m->path);
+    require(fflush(file) == 0 && fsync(fileno(file)) == 0 && fclose(file) == 0, m->new_path);
+    require(rename(m->new_path, m->path) == 0, m->path);
     int folder = open(".", O_RDONLY);
     require(folder >= 0 && fsync(folder) == 0 && close(folder) == 0, "the folder");
     if (m->file >= 0) close(m->file);
@@ -147,6 +147,7 @@ static raftcore_status read_entries(void *user_data, uint64_t low, uint64_t high
                                     uint64_t max_bytes, raftcore_entries *out,
                                     raftcore_error *problem) {
     struct member *m = user_data;
+    /* If you keep entries that the snapshot covers, compare with your first index instead. */
     if (low <= m->head.snapshot_index) return RAFTCORE_ERR_COMPACTED;
     if (high > m->head.last_index + 1) return RAFTCORE_ERR_UNAVAILABLE;
     out->items = m->entries;
@@ -219,6 +220,7 @@ static void start(uint64_t id) {
     struct member *m = &group[id - 1];
     *m = (struct member){.id = id};
     snprintf(m->path, sizeof m->path, "member-%" PRIu64, id);
+    snprintf(m->new_path, sizeof m->new_path, "member-%" PRIu64 ".new", id);
     load(m);
     restore(m);
     const raftcore_storage_callbacks callbacks = {
@@ -294,6 +296,7 @@ static void persist(struct member *m, const raftcore_ready *ready) {
 
 /* Stores a snapshot of the state machine, and drops the entries that it covers. */
 static void compact(struct member *m) {
+    if (m->members == NULL) return; /* A received snapshot is about to be restored. */
     /* A new member ignores a snapshot that does not list it, so a change needs a new snapshot. */
     bool is_outdated = m->members_changed && m->head.snapshot_index > 0;
     if (!is_outdated && m->applied < m->head.snapshot_index + SNAPSHOT_EVERY) return;

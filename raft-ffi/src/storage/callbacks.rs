@@ -23,9 +23,12 @@ use crate::values::snapshot::{self, raftcore_snapshot};
 /// Return the membership as of raftcore_config.applied, because the node hands out the later
 /// changes again. If the application restores its state from its snapshot, that is the snapshot's
 /// membership, which is empty before the first snapshot. Set raftcore_config.applied and
-/// raftcore_config.membership_index to the snapshot's index. If the application's state is durable
-/// by itself, store with it the result of each raftcore_node_apply_conf_change_entry, and return
-/// the last one. Set both fields to the index of the last entry that this state contains.
+/// raftcore_config.membership_index to the snapshot's index.
+///
+/// If the application's state is durable by itself, store the membership with it: that of each
+/// restored snapshot, and each one that raftcore_node_apply_conf_change_entry gives. Return the
+/// last of these, and set both fields to the index of the last entry that the state contains. A
+/// crash can leave the stored snapshot newer than the state: then restore the snapshot first.
 pub type raftcore_initial_state_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -46,8 +49,8 @@ pub type raftcore_initial_state_fn = Option<
 /// 32 bytes to an entry's payload.
 ///
 /// Set the stride of entries to sizeof(raftcore_entry), also when you assign the whole struct. With
-/// a zero stride, a leader cannot send stored entries, and says so only in its log, which is off by
-/// default.
+/// a zero stride, a leader cannot send stored entries. That shows only in sends_skipped and in its
+/// log, which is off by default.
 pub type raftcore_entries_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -60,7 +63,8 @@ pub type raftcore_entries_fn = Option<
 >;
 
 /// Reads the term of the entry at index, which lies between the first index minus one and the
-/// last index.
+/// last index. The term of index 0 is 0. For other indexes, return the errors of
+/// raftcore_entries_fn.
 pub type raftcore_term_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -83,8 +87,8 @@ pub type raftcore_index_fn = Option<
 /// created; the node then asks again later. If there is no snapshot, leave the output empty.
 ///
 /// The conf_state of snapshot starts as NULL: point it at a membership whose struct_size is set.
-/// Otherwise a leader cannot send the snapshot, and says so only in its log, which is off by
-/// default.
+/// Otherwise a leader cannot send the snapshot. That shows only in sends_skipped and in its log,
+/// which is off by default.
 pub type raftcore_snapshot_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -126,6 +130,7 @@ pub struct raftcore_storage_callbacks {
     /// The term of one entry.
     pub term: raftcore_term_fn,
     /// The index of the first stored entry; the snapshot's index plus one if there is no entry.
+    /// It is 1 in a new storage.
     pub first_index: raftcore_index_fn,
     /// The index of the last entry; the snapshot's index if there is no entry.
     pub last_index: raftcore_index_fn,

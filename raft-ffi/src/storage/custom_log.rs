@@ -4,7 +4,7 @@
 //! raftcore_node_persist, raftcore_storage_create_snapshot and raftcore_storage_compact do not
 //! apply. It writes each Ready to its log before it advances the Ready. To compact, it stores its
 //! state with the index, term and membership of the last applied entry, and then drops entries up
-//! to that index. The callbacks must still return the term of the last dropped entry.
+//! to that index, or fewer. The callbacks must still return the term of the last dropped entry.
 //!
 //! Call raftcore_node_set_log. If a read for a message to another member fails, no call returns
 //! the error: the node logs it and skips the message, and that member does not catch up.

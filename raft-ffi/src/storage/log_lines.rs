@@ -22,7 +22,7 @@ pub const RAFTCORE_LOG_DEBUG: raftcore_log_level = 0;
 pub const RAFTCORE_LOG_INFO: raftcore_log_level = 1;
 /// Something is wrong; the node continues.
 pub const RAFTCORE_LOG_WARN: raftcore_log_level = 2;
-/// The node cannot continue.
+/// The node cannot continue, or cannot do a part of its work, such as a read for another member.
 pub const RAFTCORE_LOG_ERROR: raftcore_log_level = 3;
 
 /// Receives a log line. text has len bytes of UTF-8, is NUL-terminated, and is valid during the
