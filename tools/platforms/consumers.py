@@ -26,9 +26,10 @@ GO_MODULE = "github.com/raftcore/raftcore/bindings/go"
 
 
 def empty_apple_libraries(folder: Path) -> str:
-    """Creates empty stubs of two macOS libraries that Go's runtime links but Zig does not provide.
+    """Creates empty stubs of the macOS libraries that Go's packages link but Zig does not provide.
     Returns the linker options that find the stubs."""
-    for name in ("libresolv", "CoreFoundation.framework/CoreFoundation"):
+    for name in ("libresolv", "CoreFoundation.framework/CoreFoundation",
+                 "Security.framework/Security"):
         stub = folder / f"{name}.tbd"
         stub.parent.mkdir(exist_ok=True)
         stub.write_text("--- !tapi-tbd\ntbd-version: 4\ntargets: [ arm64-macos, x86_64-macos ]\n"

@@ -50,7 +50,8 @@ need_zig() {
 zig_command() { # target; cc, c++ or ar
     local script=$tools/bin/$1-$2 options
     case $1 in
-    *-apple-darwin) options="-target ${1%%-*}-macos" ;;
+    # Zig's default is a recent macOS. On an older one, Apple's linker would warn of each object.
+    *-apple-darwin) options="-target ${1%%-*}-macos.11.0" ;;
     i686-*) options="-target x86-${1#*-*-}" ;;
     armv7-*) options="-target arm-${1#*-*-}" ;;
     *) options="-target ${1%%-*}-${1#*-*-}" ;;
