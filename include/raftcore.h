@@ -1215,6 +1215,7 @@ raftcore_status raftcore_storage_snapshot(const raftcore_storage *storage,
  * apply. It writes each Ready to its log before it advances the Ready. To compact, it stores its
  * state with the index, term and membership of the last applied entry, and then drops entries up
  * to that index, or fewer. The callbacks must still return the term of the last dropped entry.
+ * After adding a member, store a new snapshot, because a member ignores one that does not list it.
  *
  * Call raftcore_node_set_log. If a read for a message to another member fails, no call returns
  * the error: the node logs it and skips the message, and that member does not catch up.
@@ -1229,8 +1230,9 @@ raftcore_status raftcore_storage_snapshot(const raftcore_storage *storage,
 ///
 /// If the application's state is durable by itself, store the membership with it: that of each
 /// restored snapshot, and each one that raftcore_node_apply_conf_change_entry gives. Return the
-/// last of these, and set both fields to the index of the last entry that the state contains. A
-/// crash can leave the stored snapshot newer than the state: then restore the snapshot first.
+/// last of these, and set both fields to the index of the last entry that the state contains. If
+/// that function gives NULL, store no state until the received snapshot is restored. A crash can
+/// leave the stored snapshot newer than the state: then restore the snapshot first.
 typedef raftcore_status (*raftcore_initial_state_fn)(void *user_data,
                                                      raftcore_hard_state *hard_state,
                                                      raftcore_conf_state *conf_state,
@@ -1248,7 +1250,7 @@ typedef raftcore_status (*raftcore_initial_state_fn)(void *user_data,
 ///
 /// Set the stride of entries to sizeof(raftcore_entry), also when you assign the whole struct. With
 /// a zero stride, a leader cannot send stored entries. That shows only in sends_skipped and in its
-/// log, which is off by default.
+/// log, which is off by default. Other calls that read stored entries fail.
 typedef raftcore_status (*raftcore_entries_fn)(void *user_data,
                                                uint64_t low,
                                                uint64_t high,
@@ -1257,8 +1259,8 @@ typedef raftcore_status (*raftcore_entries_fn)(void *user_data,
                                                raftcore_error *error);
 
 /// Reads the term of the entry at index, which lies between the first index minus one and the
-/// last index. The term of index 0 is 0. For other indexes, return the errors of
-/// raftcore_entries_fn.
+/// last index. Returns RAFTCORE_ERR_COMPACTED below that range, and RAFTCORE_ERR_UNAVAILABLE above
+/// it. The term of index 0 is 0.
 typedef raftcore_status (*raftcore_term_fn)(void *user_data,
                                             uint64_t index,
                                             uint64_t *term,
@@ -1910,7 +1912,8 @@ raftcore_status raftcore_node_propose_conf_change_entry(raftcore_node *node,
 /// *conf_state. The caller owns that membership and frees it with raftcore_conf_state_destroy.
 /// Store the membership with the application's state, because the next snapshot needs it. If the
 /// node has meanwhile received a snapshot that already contains the change, *conf_state is set to
-/// NULL. In that case, take no snapshot of your own until the received snapshot is restored.
+/// NULL. In that case, take no snapshot of your own, and store no state that contains this entry,
+/// until the received snapshot is restored.
 raftcore_status raftcore_node_apply_conf_change_entry(raftcore_node *node,
                                                       const raftcore_entry *entry,
                                                       raftcore_conf_state **conf_state,

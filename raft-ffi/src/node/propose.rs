@@ -244,7 +244,8 @@ pub unsafe extern "C" fn raftcore_node_propose_conf_change_entry(
 /// *conf_state. The caller owns that membership and frees it with raftcore_conf_state_destroy.
 /// Store the membership with the application's state, because the next snapshot needs it. If the
 /// node has meanwhile received a snapshot that already contains the change, *conf_state is set to
-/// NULL. In that case, take no snapshot of your own until the received snapshot is restored.
+/// NULL. In that case, take no snapshot of your own, and store no state that contains this entry,
+/// until the received snapshot is restored.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_apply_conf_change_entry(
     node: *mut raftcore_node,

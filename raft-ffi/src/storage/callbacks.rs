@@ -27,8 +27,9 @@ use crate::values::snapshot::{self, raftcore_snapshot};
 ///
 /// If the application's state is durable by itself, store the membership with it: that of each
 /// restored snapshot, and each one that raftcore_node_apply_conf_change_entry gives. Return the
-/// last of these, and set both fields to the index of the last entry that the state contains. A
-/// crash can leave the stored snapshot newer than the state: then restore the snapshot first.
+/// last of these, and set both fields to the index of the last entry that the state contains. If
+/// that function gives NULL, store no state until the received snapshot is restored. A crash can
+/// leave the stored snapshot newer than the state: then restore the snapshot first.
 pub type raftcore_initial_state_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -50,7 +51,7 @@ pub type raftcore_initial_state_fn = Option<
 ///
 /// Set the stride of entries to sizeof(raftcore_entry), also when you assign the whole struct. With
 /// a zero stride, a leader cannot send stored entries. That shows only in sends_skipped and in its
-/// log, which is off by default.
+/// log, which is off by default. Other calls that read stored entries fail.
 pub type raftcore_entries_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -63,8 +64,8 @@ pub type raftcore_entries_fn = Option<
 >;
 
 /// Reads the term of the entry at index, which lies between the first index minus one and the
-/// last index. The term of index 0 is 0. For other indexes, return the errors of
-/// raftcore_entries_fn.
+/// last index. Returns RAFTCORE_ERR_COMPACTED below that range, and RAFTCORE_ERR_UNAVAILABLE above
+/// it. The term of index 0 is 0.
 pub type raftcore_term_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
