@@ -1215,7 +1215,8 @@ raftcore_status raftcore_storage_snapshot(const raftcore_storage *storage,
  * apply. It writes each Ready to its log before it advances the Ready. To compact, it stores its
  * state with the index, term and membership of the last applied entry, and then drops entries up
  * to that index, or fewer. The callbacks must still return the term of the last dropped entry.
- * After adding a member, store a new snapshot, because a member ignores one that does not list it.
+ * On every member, store a new snapshot after applying a change that adds a member. The new member
+ * ignores a snapshot that does not list it.
  *
  * Call raftcore_node_set_log. If a read for a message to another member fails, no call returns
  * the error: the node logs it and skips the message, and that member does not catch up.
@@ -1250,7 +1251,7 @@ typedef raftcore_status (*raftcore_initial_state_fn)(void *user_data,
 ///
 /// Set the stride of entries to sizeof(raftcore_entry), also when you assign the whole struct. With
 /// a zero stride, a leader cannot send stored entries. That shows only in sends_skipped and in its
-/// log, which is off by default. Other calls that read stored entries fail.
+/// log, which is off by default. Other calls that read stored entries may fail.
 typedef raftcore_status (*raftcore_entries_fn)(void *user_data,
                                                uint64_t low,
                                                uint64_t high,
@@ -1913,7 +1914,8 @@ raftcore_status raftcore_node_propose_conf_change_entry(raftcore_node *node,
 /// Store the membership with the application's state, because the next snapshot needs it. If the
 /// node has meanwhile received a snapshot that already contains the change, *conf_state is set to
 /// NULL. In that case, take no snapshot of your own, and store no state that contains this entry,
-/// until the received snapshot is restored.
+/// until the received snapshot is restored. It is also NULL after a restart whose stored membership
+/// already contains the change. Then wait until you have applied up to that membership's index.
 raftcore_status raftcore_node_apply_conf_change_entry(raftcore_node *node,
                                                       const raftcore_entry *entry,
                                                       raftcore_conf_state **conf_state,
@@ -1926,7 +1928,8 @@ raftcore_status raftcore_node_apply_conf_change_entry(raftcore_node *node,
 /// the node recognises it by its contents, until the apply thread has responded. It applies a
 /// change that a later entry repeats, and then those that may undo it. Unless conf_state is NULL,
 /// it receives the new membership, or NULL for a skipped change. The caller owns that membership
-/// and frees it with raftcore_conf_state_destroy.
+/// and frees it with raftcore_conf_state_destroy. Treat NULL as for
+/// raftcore_node_apply_conf_change_entry.
 raftcore_status raftcore_node_apply_conf_change(raftcore_node *node,
                                                 const raftcore_conf_change *change,
                                                 raftcore_conf_state **conf_state,

@@ -51,7 +51,7 @@ pub type raftcore_initial_state_fn = Option<
 ///
 /// Set the stride of entries to sizeof(raftcore_entry), also when you assign the whole struct. With
 /// a zero stride, a leader cannot send stored entries. That shows only in sends_skipped and in its
-/// log, which is off by default. Other calls that read stored entries fail.
+/// log, which is off by default. Other calls that read stored entries may fail.
 pub type raftcore_entries_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,

@@ -5,7 +5,8 @@
 //! apply. It writes each Ready to its log before it advances the Ready. To compact, it stores its
 //! state with the index, term and membership of the last applied entry, and then drops entries up
 //! to that index, or fewer. The callbacks must still return the term of the last dropped entry.
-//! After adding a member, store a new snapshot, because a member ignores one that does not list it.
+//! On every member, store a new snapshot after applying a change that adds a member. The new member
+//! ignores a snapshot that does not list it.
 //!
 //! Call raftcore_node_set_log. If a read for a message to another member fails, no call returns
 //! the error: the node logs it and skips the message, and that member does not catch up.
