@@ -1216,7 +1216,8 @@ raftcore_status raftcore_storage_snapshot(const raftcore_storage *storage,
  * state with the index, term and membership of the last applied entry, and then drops entries up
  * to that index, or fewer. The callbacks must still return the term of the last dropped entry.
  * On every member, store a new snapshot after applying a change that adds a member. The new member
- * ignores a snapshot that does not list it.
+ * ignores a snapshot that does not list it. Wait with that snapshot if applying the change gives
+ * no membership: see raftcore_node_apply_conf_change_entry.
  *
  * Call raftcore_node_set_log. If a read for a message to another member fails, no call returns
  * the error: the node logs it and skips the message, and that member does not catch up.
@@ -1915,7 +1916,8 @@ raftcore_status raftcore_node_propose_conf_change_entry(raftcore_node *node,
 /// node has meanwhile received a snapshot that already contains the change, *conf_state is set to
 /// NULL. In that case, take no snapshot of your own, and store no state that contains this entry,
 /// until the received snapshot is restored. It is also NULL after a restart whose stored membership
-/// already contains the change. Then wait until you have applied up to that membership's index.
+/// already contains the change. Then keep applying, but store no snapshot or state until you have
+/// applied up to that membership's index.
 raftcore_status raftcore_node_apply_conf_change_entry(raftcore_node *node,
                                                       const raftcore_entry *entry,
                                                       raftcore_conf_state **conf_state,
@@ -1928,8 +1930,9 @@ raftcore_status raftcore_node_apply_conf_change_entry(raftcore_node *node,
 /// the node recognises it by its contents, until the apply thread has responded. It applies a
 /// change that a later entry repeats, and then those that may undo it. Unless conf_state is NULL,
 /// it receives the new membership, or NULL for a skipped change. The caller owns that membership
-/// and frees it with raftcore_conf_state_destroy. Treat NULL as for
-/// raftcore_node_apply_conf_change_entry.
+/// and frees it with raftcore_conf_state_destroy. After NULL, store no snapshot or state until the
+/// received snapshot is restored. Unlike raftcore_node_apply_conf_change_entry, this function does
+/// not recognise a change that the stored membership already contains at a restart.
 raftcore_status raftcore_node_apply_conf_change(raftcore_node *node,
                                                 const raftcore_conf_change *change,
                                                 raftcore_conf_state **conf_state,

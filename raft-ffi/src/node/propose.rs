@@ -246,7 +246,8 @@ pub unsafe extern "C" fn raftcore_node_propose_conf_change_entry(
 /// node has meanwhile received a snapshot that already contains the change, *conf_state is set to
 /// NULL. In that case, take no snapshot of your own, and store no state that contains this entry,
 /// until the received snapshot is restored. It is also NULL after a restart whose stored membership
-/// already contains the change. Then wait until you have applied up to that membership's index.
+/// already contains the change. Then keep applying, but store no snapshot or state until you have
+/// applied up to that membership's index.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_apply_conf_change_entry(
     node: *mut raftcore_node,
@@ -287,8 +288,9 @@ fn give_applied(out: Out<*mut raftcore_conf_state>, applied: AppliedConfChange) 
 /// the node recognises it by its contents, until the apply thread has responded. It applies a
 /// change that a later entry repeats, and then those that may undo it. Unless conf_state is NULL,
 /// it receives the new membership, or NULL for a skipped change. The caller owns that membership
-/// and frees it with raftcore_conf_state_destroy. Treat NULL as for
-/// raftcore_node_apply_conf_change_entry.
+/// and frees it with raftcore_conf_state_destroy. After NULL, store no snapshot or state until the
+/// received snapshot is restored. Unlike raftcore_node_apply_conf_change_entry, this function does
+/// not recognise a change that the stored membership already contains at a restart.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_apply_conf_change(
     node: *mut raftcore_node,

@@ -6,7 +6,8 @@
 //! state with the index, term and membership of the last applied entry, and then drops entries up
 //! to that index, or fewer. The callbacks must still return the term of the last dropped entry.
 //! On every member, store a new snapshot after applying a change that adds a member. The new member
-//! ignores a snapshot that does not list it.
+//! ignores a snapshot that does not list it. Wait with that snapshot if applying the change gives
+//! no membership: see raftcore_node_apply_conf_change_entry.
 //!
 //! Call raftcore_node_set_log. If a read for a message to another member fails, no call returns
 //! the error: the node logs it and skips the message, and that member does not catch up.
