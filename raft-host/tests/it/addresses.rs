@@ -193,3 +193,13 @@ fn a_closed_port_is_reported_with_advice() {
     cluster.start(1);
     cluster.wait_for_event("start that host, or correct its address");
 }
+
+#[test]
+fn without_tls_a_host_uses_only_loopback_addresses() {
+    let cluster = Cluster::new(&[1]);
+    let mut options = cluster.options(1);
+    options.listen = Some("0.0.0.0:0".to_owned());
+    let error = Host::open(cluster.path(1), &options).unwrap_err();
+    assert_eq!(error.kind, ErrorKind::Misuse);
+    assert!(error.reason.contains("allow_unencrypted_network"), "{error}");
+}

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use raftcore_host::{ApplyError, At, ErrorKind, Host, StateMachine};
 
-use crate::support::{Cluster, List, wait_for};
+use crate::probe::kind;
+use crate::support::{Cluster, List, wait_for, watched, without_timeout};
 
 /// A gate that blocks callbacks until the test opens it, and counts the callbacks that have reached
 /// it.
@@ -211,4 +212,14 @@ fn a_panic_that_ends_the_host_shows_in_an_event_and_in_the_status() {
     cluster.wait_for_event("this host has stopped: a thread of the host panicked");
     let status = cluster.group(1).status();
     assert!(status.stopped.is_some() && status.leader.is_none(), "{status:?}");
+}
+
+#[test]
+fn closing_a_host_leaves_no_call_pending() {
+    let mut cluster = watched(|| Cluster::founded_with(&[1, 2, 3], without_timeout));
+    let pending: Vec<_> = (0..100).map(|_| cluster.group(1).propose_async("b")).collect();
+    let (host, group) = cluster.hosts.remove(&1).unwrap();
+    watched(move || host.close());
+    watched(move || pending.into_iter().for_each(|pending| drop(pending.wait())));
+    assert_eq!(kind(watched(move || group.propose("c"))), ErrorKind::CannotContinue);
 }

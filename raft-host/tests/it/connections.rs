@@ -1,15 +1,17 @@
 //! Connections between hosts, and what a peer can send on them.
 
+use std::io::{Read, Write};
+use std::net::{Shutdown, TcpListener, TcpStream};
 use std::time::{Duration, Instant};
 
-use raftcore_host::FirstStart;
 use raftcore_host::engine::{Ask, CommandKind, Operation, OperationKind, add_member};
+use raftcore_host::{Event, FirstStart};
 use raftcore_log::SimDisk;
 
 use crate::engines::{Engines, TICK};
 use crate::pair::{ACCEPTED, DIALED, ELECTION_TIMEOUT, RAFT, Side, deliver, frame, run};
 use crate::probe::{Controls, Probe};
-use crate::support::{Cluster, List};
+use crate::support::{Cluster, List, TIMEOUT, wait_for, watched};
 
 /// Returns three pairs of hosts that have dialed each other: with host 1 dialing first, with host 2
 /// dialing first, and with both dialing at the same time.
@@ -252,4 +254,75 @@ fn initial_members_join_an_existing_group_whose_leader_they_have_never_dialed() 
     [2, 3].into_iter().for_each(|host| engines.hold(1, host, false));
     let is_ready = |side: &Side| side.outside.metrics.groups[1].is_ready;
     engines.run_until(|engines| engines.sides.values().all(is_ready));
+}
+
+#[test]
+fn each_connection_error_of_a_member_is_reported_once() {
+    let mut engines = Engines::founded(3);
+    engines.sides.values_mut().for_each(|side| side.outside.events.clear());
+    let before = engines.refused_dials;
+    engines.stop(3);
+    engines.run(10 * ELECTION_TIMEOUT);
+    assert!(engines.refused_dials - before >= 10);
+    for side in engines.sides.values() {
+        let told: Vec<_> = side.outside.events.iter().map(Event::to_string).collect();
+        assert_eq!(told, ["host 3: not connected: closed", "host 3: not connected: refused"]);
+    }
+}
+
+#[test]
+fn repeatedly_refused_dials_are_reported_as_one_event() {
+    let mut cluster = Cluster::new(&[1, 2, 3]);
+    // The election timeout limits the pause between two dials.
+    cluster.change = |options| options.election_timeout = Duration::from_millis(100);
+    // Nothing can count the refused dials of host 2. But the dials of host 3 have the same pauses,
+    // because this listener closes each connection before the handshake.
+    let third = TcpListener::bind(&cluster.addresses[&3]).unwrap();
+    cluster.start(1);
+    let refusals = || cluster.told().iter().filter(|line| line.contains("start that host")).count();
+    wait_for("a refused dial", || refusals() > 0);
+    // Wait for several more connection attempts. If the error message varied between attempts, each
+    // attempt would be reported as a new event.
+    let _open = watched(move || {
+        third.incoming().take(10).for_each(|dial| drop(dial.unwrap()));
+        third
+    });
+    assert_eq!(refusals(), 1, "{:#?}", cluster.told());
+}
+
+#[test]
+fn garbage_on_a_connection_does_not_affect_the_group() {
+    let cluster = Cluster::started(&[1, 2, 3]);
+    cluster.group(1).propose("a").unwrap();
+    let mut random = fastrand::Rng::with_seed(1);
+    for round in 0..40 {
+        let mut stream = TcpStream::connect(&cluster.addresses[&(1 + round % 3)]).unwrap();
+        let mut bytes = b"GET / HTTP/1.1\r\n\r\n".to_vec();
+        if round > 3 {
+            // A frame length, followed by arbitrary bytes.
+            bytes = (round * round).to_le_bytes().to_vec();
+            bytes.extend((0..2000).map(|_| random.u8(..)));
+        }
+        // Ignore write errors, because the host may close the connection before it has read all of
+        // the garbage.
+        let _ = stream.write_all(&bytes);
+    }
+    assert_eq!(cluster.group(2).propose("b"), Ok(b"1".to_vec()));
+    assert_eq!(cluster.group(3).read(""), Ok(b"a b".to_vec()));
+}
+
+#[test]
+fn eof_is_noticed_when_it_arrives_with_the_last_bytes() {
+    let mut cluster = Cluster::new(&[1]);
+    // Use a long election timeout, so that the host closes the connection because of the EOF, and
+    // not because the connection is silent.
+    cluster.change = |options| options.election_timeout = TIMEOUT;
+    cluster.start(1);
+    for _ in 0..50 {
+        let mut stream = TcpStream::connect(&cluster.addresses[&1]).unwrap();
+        stream.write_all(b"x").unwrap();
+        stream.shutdown(Shutdown::Write).unwrap();
+        stream.set_read_timeout(Some(TIMEOUT)).unwrap();
+        assert_eq!(stream.read(&mut [0]).unwrap(), 0);
+    }
 }

@@ -1,4 +1,4 @@
-//! State machines and event callbacks that fail outside of `apply`.
+//! State machines and event callbacks that fail.
 
 use std::io::{self, Read, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,7 +8,8 @@ use std::time::Duration;
 use raftcore_host::{ApplyError, At, ErrorKind, Frozen, Host, StateMachine};
 
 use crate::operator::for_each_case;
-use crate::support::{Cluster, List, wait_for};
+use crate::probe::kind;
+use crate::support::{Cluster, List, wait_for, watched};
 
 /// A state machine that applies commands, and fails in every other method.
 struct Broken;
@@ -198,4 +199,18 @@ fn a_state_machine_outlives_its_frozen_copy() {
         if closes_host { host.try_close() } else { group.close() }.unwrap();
         assert_eq!(*steps.lock().unwrap(), ["writing", "copy dropped", "dropped"]);
     });
+}
+
+#[test]
+fn a_state_machine_can_reject_a_command_but_its_panic_stops_the_member() {
+    let cluster = Cluster::started(&[1]);
+    let group = cluster.group(1);
+    let error = group.propose("reject").unwrap_err();
+    assert_eq!((error.kind, &error.rejection[..]), (ErrorKind::Rejected, &b"not this one"[..]));
+    assert_eq!(group.propose("a"), Ok(b"0".to_vec()));
+    let patient = group.with_timeout(Duration::MAX);
+    assert_eq!(kind(watched(move || patient.propose("panic"))), ErrorKind::OutcomeUnknown);
+    let error = group.propose("a").unwrap_err();
+    assert_eq!(error.kind, ErrorKind::CannotContinue);
+    assert!(error.reason.contains("on purpose"), "{error}");
 }

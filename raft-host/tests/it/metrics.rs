@@ -1,11 +1,11 @@
-//! Tests of the histograms. `tests/host/operations` checks the Prometheus text with promtool.
+//! Tests of the metrics. `tests/host/operations` checks the Prometheus text with promtool.
 
 use std::io::{self, Read, Write};
 use std::time::Duration;
 
 use raftcore_host::{ApplyError, At, Host, StateMachine};
 
-use crate::support::{Cluster, wait_for};
+use crate::support::{Cluster, List, wait_for};
 
 const PAUSE: Duration = Duration::from_millis(20);
 
@@ -37,4 +37,30 @@ fn a_slow_command_shows_in_the_commit_and_apply_histograms() {
     let metrics = host.metrics();
     assert!(metrics.sync_times.count() > 0);
     assert_eq!((metrics.certificate_days, metrics.authority_days), (None, None));
+}
+
+#[test]
+fn a_host_serves_several_groups_and_reports_metrics() {
+    let mut cluster = Cluster::started(&[1, 2, 3]);
+    let open = |host| {
+        let opened: &Host = &cluster.hosts[&host].0;
+        opened.group(2, Box::new(List::default())).unwrap()
+    };
+    let second = [open(1), open(2), open(3)];
+    cluster.group(1).propose("a").unwrap();
+    assert_eq!(second[1].propose("b"), Ok(b"0".to_vec()));
+    assert_eq!((cluster.group(3).read(""), second[2].read("")), (Ok("a".into()), Ok("b".into())));
+    wait_for("the metrics", || {
+        cluster.hosts[&1].0.metrics().groups.iter().all(|g| g.commands == 1)
+    });
+    let text = cluster.hosts[&1].0.metrics().to_string();
+    for line in [
+        "# TYPE raftcore_host_commit_index gauge",
+        "raftcore_host_commands{group=\"2\"} 1",
+        "raftcore_host_answered_total ",
+        "raftcore_host_connections 2",
+    ] {
+        assert!(text.contains(line), "{line} is not in\n{text}");
+    }
+    cluster.stop(1);
 }

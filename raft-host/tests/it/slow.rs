@@ -12,7 +12,7 @@ use crate::pair::ELECTION_TIMEOUT;
 use crate::probe::{
     Controls, Gate, PROBES, Probe, assert_times_out, assert_waits, commands, index_of, kind,
 };
-use crate::support::{Cluster, TIMEOUT, wait_for};
+use crate::support::{Cluster, TIMEOUT, wait_for, watched};
 
 /// Checks that host 1 can lead, replicate, apply and read in group 1.
 fn assert_group_1_works(cluster: &Cluster) {
@@ -233,4 +233,23 @@ fn a_leader_whose_apply_hangs_transfers_leadership_and_warns_about_the_hang() {
     );
     drop(held);
     assert_eq!(commands(&probes[&1].group), "x y");
+}
+
+#[test]
+fn when_a_state_machine_hangs_callers_are_answered_and_another_host_leads() {
+    let cluster = Cluster::started(&[1, 2, 3]);
+    cluster.group(1).propose("a").unwrap();
+    let leader = cluster.leader();
+    let other = cluster.group(1 + leader % 3);
+    // This command blocks the state machine on the leader's host until the test ends. The other
+    // hosts are not affected.
+    cluster.write(1 + leader % 3, &format!("hang {leader}"));
+    let hasty = cluster.group(leader).with_timeout(Duration::from_millis(500));
+    // The error is normally `OutcomeUnknown`. On a busy machine, the call may time out before the
+    // command is even proposed. The error is then `NotAccepted`.
+    let answer = watched(move || hasty.propose("x"));
+    assert!(matches!(kind(answer), ErrorKind::OutcomeUnknown | ErrorKind::NotAccepted));
+    wait_for("another leader", || other.status().leader.is_some_and(|new| new != leader));
+    other.propose("b").unwrap();
+    assert!(commands(other).split(' ').any(|command| command == "b"));
 }
