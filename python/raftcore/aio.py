@@ -59,7 +59,9 @@ from . import (
 )
 from ._core.applier import Applier, Callbacks, Owner
 from ._core.compactor import Compactor
+from ._core.events import Event, LeaderChanged, MembersChanged, RoleChanged, SnapshotRestored
 from ._core.handover import Handover
+from ._core.local_network import LocalNetwork, _LocalTransport
 from ._core.node_log import NodeLog, Storage
 from ._core.pacing import Pacing
 from ._core.proposals import Proposals
@@ -96,8 +98,15 @@ __all__ = [
 ]
 
 # Set `__module__`, so that tracebacks and pickles name this public module.
-for _public in (Connection, Group, Host, Session, SnapshotTransport, Storage, Transport):
+for _public in (
+    *(Connection, Group, Host, Session, SnapshotTransport, Storage, Transport),
+    *(LeaderChanged, MembersChanged, RoleChanged, SnapshotRestored, LocalNetwork, _LocalTransport),
+):
     _public.__module__ = __name__
+
+# `typing.get_type_hints` looks in this module for the events' `Position`. Programs could always
+# import the other names from it.
+_KEPT_IMPORTS = (Position, RaftError, Sequence, dataclass, deque, field)
 
 _log = logging.getLogger("raftcore")
 
@@ -114,47 +123,6 @@ _WARNING_ELECTIONS = 60
 
 Apply = Callable[[Entry], Any]
 Restore = Callable[[Snapshot], Any]
-
-
-@dataclass(frozen=True, slots=True)
-class LeaderChanged:
-    """The leader has changed. `leader` is None if no leader is known."""
-
-    leader: int | None
-    term: int
-
-
-@dataclass(frozen=True, slots=True)
-class RoleChanged:
-    """This node's role has changed."""
-
-    role: Role
-    term: int
-
-
-@dataclass(frozen=True, slots=True)
-class MembersChanged:
-    """A membership change was applied. `change.context` has the proposer's context.
-
-    Persist `members` and `index` together. When the node next starts, pass `index` as
-    `Config.membership_index`. The handler can run during `Storage.persist`, so it needs its own
-    connection to a shared database.
-    """
-
-    members: ConfState
-    change: ConfChange | ConfChangeV2
-    index: int = field(default=0, compare=False)
-
-
-@dataclass(frozen=True, slots=True)
-class SnapshotRestored:
-    """The state was replaced by a snapshot from the leader."""
-
-    position: Position
-    members: ConfState
-
-
-Event = LeaderChanged | RoleChanged | MembersChanged | SnapshotRestored
 
 
 class Node:
@@ -748,51 +716,5 @@ class Node:
         self._wake.set()
 
 
-class LocalNetwork:
-    """An in-process network between nodes, for tests and experiments."""
-
-    def __init__(self) -> None:
-        self._nodes: dict[int, Node] = {}
-        self._cut: set[int] = set()
-        self._queue: deque[tuple[int, int, bytes]] = deque()
-        self._scheduled = False
-
-    def join(self, node: Node) -> None:
-        """Deliver messages to this node from now on."""
-        self._nodes[node.id] = node
-
-    def transport(self, sender: int) -> Transport:
-        """Return the transport of this member."""
-        return _LocalTransport(self, sender)
-
-    def isolate(self, *members: int) -> None:
-        """Isolate these members from all others. Without arguments, reconnect all members."""
-        self._cut = set(members)
-
-    def _post(self, sender: int, to: int, messages: Sequence[bytes]) -> None:
-        if sender in self._cut or to in self._cut:
-            return
-        self._queue.extend((sender, to, data) for data in messages)
-        if not self._scheduled:
-            self._scheduled = True
-            asyncio.get_running_loop().call_soon(self._deliver)
-
-    def _deliver(self) -> None:
-        self._scheduled = False
-        queue, self._queue = self._queue, deque()
-        for _, to, data in queue:
-            node = self._nodes.get(to)
-            if node is not None:
-                try:
-                    node.step(data)
-                except RaftError as error:
-                    _log.debug("node %d: %s", to, error)
-
-
-class _LocalTransport:
-    def __init__(self, network: LocalNetwork, sender: int) -> None:
-        self._network = network
-        self._sender = sender
-
-    def send(self, to: int, messages: Sequence[bytes]) -> None:
-        self._network._post(self._sender, to, messages)
+# Let `typing.get_type_hints` find this class instead of the protocol that stands for it.
+LocalNetwork.join.__globals__["Node"] = Node

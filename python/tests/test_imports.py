@@ -11,8 +11,11 @@ import importlib
 import pickle
 import re
 from pathlib import Path
+from typing import get_type_hints
 
 import pytest
+
+from raftcore import Position, aio
 
 PROJECT = Path(__file__).resolve().parents[1]
 PYTHON, RUST = PROJECT / "raftcore", PROJECT / "src"
@@ -114,3 +117,16 @@ def test_public_classes_report_their_public_module(name):
         if isinstance(value, type):
             assert value.__module__ == name, value
             assert pickle.loads(pickle.dumps(value)) is value
+
+
+def test_pickles_of_events_and_local_networks_name_no_private_module():
+    stored = b"craftcore.aio\nLeaderChanged\n)\x81(lI1\naI2\nab."
+    assert pickle.loads(stored) == aio.LeaderChanged(leader=1, term=2)
+    for value in (aio.LeaderChanged(1, 2), aio.LocalNetwork().transport(1)):
+        assert b"raftcore._" not in pickle.dumps(value)
+
+
+def test_type_hints_of_events_and_local_networks_name_the_public_classes():
+    hints = {kind: get_type_hints(kind) for kind in aio.Event.__args__}
+    assert hints[aio.SnapshotRestored]["position"] is Position
+    assert get_type_hints(aio.LocalNetwork.join)["node"] is aio.Node
