@@ -84,6 +84,7 @@ public:
     }
 
 private:
+    // This suffix comes from raft-ffi/src/abi/text.rs.
     static constexpr std::string_view cut_mark = "[...]";
 
     /// Keeps a copy of the full message. If allocation fails, the message stays truncated.

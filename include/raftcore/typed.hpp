@@ -40,9 +40,9 @@ public:
         std::string reason;
         detail::catching([&] { is_decoded = Codec::decode(bytes, command); },
                          [&](const char *why) { reason = std::string(": ") + why; });
-        // Keep the words "command N cannot be decoded": the host looks for them in the error. For
-        // this error, the host advises the operator to run a program that knows the command, rather
-        // than to skip the command.
+        // Keep the words "command N cannot be decoded": raft-host/src/engine/failure.rs matches
+        // them. For this error, the host advises the operator to run a program that knows the
+        // command, rather than to skip the command.
         if (!is_decoded)
             return applied::failed("command " + std::to_string(at.index) + " cannot be decoded" +
                                    reason + "; run a program that knows this command");

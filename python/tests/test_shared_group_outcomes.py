@@ -2,6 +2,7 @@
 
 import asyncio
 import errno
+import re
 import signal
 import socket
 import threading
@@ -12,6 +13,7 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
+from conftest import Gated, free_addresses
 
 import raftcore as raft
 from raftcore import NotAccepted, OutcomeUnknown, Rejected, StoppedError, UsageError, aio
@@ -133,6 +135,27 @@ def test_call_without_a_quorum_never_has_an_unknown_outcome(owners, socket_path,
     unknown = OutcomeUnknown("the outcome is unknown: the disk hangs")
     with owners(unknown), pytest.raises(NotAccepted, match=r"^not accepted: the disk hangs"):
         run(socket_path, *WAIT, timeout=0)
+
+
+def reason_of(raised):
+    """A pattern for the text of a host's error, without the prefix that names its outcome."""
+    return re.escape(str(raised.value).partition(": ")[2])
+
+
+def test_real_refusal_loses_its_prefix_when_the_outcome_is_unknown(owners, socket_path, tmp_path):
+    host = raft.Host(tmp_path, id=1, members=free_addresses(2))
+    with host, pytest.raises(NotAccepted) as real:
+        host.group(Gated()).propose(1, timeout=0.01)
+    with owners("dies", real.value), pytest.raises(OutcomeUnknown, match=f"id: {reason_of(real)}"):
+        blocking(socket_path, *ONCE)
+
+
+def test_real_unknown_outcome_loses_its_prefix_in_a_local_call(owners, socket_path, tmp_path):
+    host = raft.Host(tmp_path, id=1, members=free_addresses(1), first_start="found", timeout=120)
+    with host, pytest.raises(OutcomeUnknown) as real:
+        host.group(Gated()).propose("fail")
+    with owners(real.value), pytest.raises(NotAccepted, match=f"^not accepted: {reason_of(real)}"):
+        blocking(socket_path, *WAIT, timeout=0)
 
 
 def test_repetition_without_a_free_descriptor_is_unknown(owners, socket_path, monkeypatch):

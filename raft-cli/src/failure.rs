@@ -74,6 +74,8 @@ impl Failure {
 /// Rewrites a library message for users of the tool: API names such as `add_member` are replaced
 /// with the matching `raftcore` commands.
 pub(crate) fn for_tool(text: &str) -> String {
+    // The phrases with "call" come from peers/handshake.rs, rules/waits.rs and
+    // group/running/calls.rs in raft-host/src/engine.
     text.replace("call add_member", "run add_member")
         .replace("add_member", "`raftcore members add`")
         .replace("add_learner", "`raftcore members add --learner`")

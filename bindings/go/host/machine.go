@@ -275,7 +275,7 @@ func toApplied(index uint64, answer []byte, err error) capi.Applied {
 	}
 	reason := err.Error()
 	// A newer program may decode the command, so rejecting it would make the members diverge. These
-	// words are those of untyped.Apply, which the host also matches.
+	// words are those of untyped.Apply in typed.go, which the host also matches.
 	if strings.Contains(reason, fmt.Sprintf("command %d cannot be decoded", index)) {
 		return stopped(reason)
 	}

@@ -163,9 +163,9 @@ func (u untyped[C, R]) Apply(data []byte, at At) ([]byte, error) {
 	var command C
 	if err := u.values.codec.Unmarshal(data, &command); err != nil {
 		// Format err with %v, not %w: a decoding error must stop this member, even if err is a
-		// Rejection. Keep the words "command N cannot be decoded": the host and toApplied match
-		// them. For this error, they advise to run a program that knows the command, rather than to
-		// skip or reject the command.
+		// Rejection. Keep the words "command N cannot be decoded": toApplied in machine.go and
+		// raft-host/src/engine/failure.rs match them. For this error, they advise to run a program
+		// that knows the command, rather than to skip or reject the command.
 		return nil, fmt.Errorf("command %d cannot be decoded as %T: %v; "+
 			"run a program that knows this command", at.Index, command, err)
 	}

@@ -167,6 +167,7 @@ class Host:
         try:
             self._native = _Host(path, id, members, _receiver(id, on_event), given)
         except StoppedError as error:
+            # These words come from raft-log/src/error.rs.
             if "the folder is open elsewhere" in str(error):
                 error.args = (
                     f"{error}. Only one process can open a host. To use it from others, see "

@@ -164,6 +164,7 @@ impl Machine {
             // decode and apply it, so a rejection would make the states diverge.
             Err(error) => {
                 let why = self.failed(py, error);
+                // raft-host/src/engine/failure.rs matches "command N cannot be decoded".
                 let text = format!("command {} cannot be decoded: {why}", at.index);
                 return Err(ApplyError::Failed(text));
             }

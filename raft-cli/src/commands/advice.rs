@@ -112,6 +112,8 @@ fn without_quorum(group: &Value, host: &Value) -> Option<String> {
 pub(super) fn about_being_added(reason: &str) -> Option<String> {
     let advice = "Adding this host needs a leader. If too few members are left, `raftcore status` \
                   on one of them shows the `raftcore recover` commands.";
+    // The reasons with this word come from peers/handshake.rs and membership/founding.rs in
+    // raft-host/src/engine.
     reason.contains("add_member").then(|| advice.to_owned())
 }
 

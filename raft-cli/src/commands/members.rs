@@ -14,7 +14,7 @@ use crate::running::{Results, Running};
 use crate::target::Target;
 use crate::terminal::{confirm, tell};
 
-/// How the host's error begins if an added host refuses.
+/// How the host's error begins if an added host refuses. raft-host/src/types/error.rs writes it.
 const NOT_ACCEPTED: &str = "not accepted: ";
 /// The time after a refusal until the tool asks again.
 const PAUSE: Duration = Duration::from_millis(250);

@@ -116,6 +116,17 @@ fn a_host_started_on_outdated_data_is_not_reported_as_alive() {
     site.until_it("alive copy", |ran| ran.code == 1).says("older copy");
     site.expect(1, "ready copy").says("older copy");
     site.until("status copy").says("The host has stopped");
+    site.stop(2);
+    site.expect(0, "status copy").says("Adding this host needs a leader");
+}
+
+#[test]
+fn a_transfer_to_a_learner_names_the_command_that_makes_it_a_voter() {
+    let mut site = Site::started(1);
+    site.start(2);
+    site.until(&format!("members add 1 2 {} --learner --wait", site.address(2)));
+    let refused = site.until_it("leader transfer 1 2", |ran| ran.errors.contains("is a learner"));
+    refused.says("run `raftcore members add`");
 }
 
 #[test]

@@ -130,6 +130,17 @@ fn recovery_keeps_a_copy_of_a_folder_with_a_damaged_snapshot_and_prints_how_to_r
 }
 
 #[test]
+fn a_report_of_another_cluster_is_refused_with_the_advice_to_choose_groups() {
+    let [mut site, mut other] = [Site::started(1), Site::started(1)];
+    other.join(2);
+    other.write(2, 1, "a");
+    other.stop(2);
+    site.stop(1);
+    fs::write(site.folder.join("other"), other.expect(0, "recover inspect 2").bytes).unwrap();
+    site.expect(1, "recover continue 1 other --yes").says("choose other groups with --group");
+}
+
+#[test]
 fn status_shows_an_interrupted_recovery() {
     let mut site = Site::started(1);
     (2..=4).for_each(|host| site.join(host));

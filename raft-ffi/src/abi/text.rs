@@ -6,7 +6,8 @@ use std::ffi::c_char;
 /// The size of the buffer in bytes, including the terminating NUL.
 pub(crate) const TEXT_SIZE: usize = 256;
 
-/// The suffix of a truncated message. The bindings check for it.
+/// The suffix of a truncated message. include/raftcore/result.hpp and both files capi.go in
+/// bindings/go match it.
 const MARK: &str = "[...]";
 
 /// Replaces each NUL in `text` with the escape `\x00`, because a NUL would end the string early in

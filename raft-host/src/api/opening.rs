@@ -122,6 +122,7 @@ impl Host {
         start_all(groups, open, move |answers| {
             let failed = answers.iter().zip(ids).find_map(|(answer, id)| {
                 let error = answer.as_ref().err()?;
+                // This prefix comes from raft-host/src/engine/host/requests.rs.
                 let is_named = error.reason.starts_with(&format!("group {id} "));
                 let name = if is_named { String::new() } else { format!("group {id}: ") };
                 Some(Error { reason: name + &error.reason, ..error.clone() })

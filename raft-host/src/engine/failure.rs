@@ -135,6 +135,7 @@ impl fmt::Display for Failure {
                 "a quorum recovery was interrupted in this data folder, or has set this folder \
                  aside as a backup: run the recovery again, with the same reports or folders",
             ),
+            // examples/host/store-axum/src/main.rs matches the prefix "this host was removed".
             Self::Removed => f.write_str(
                 "this host was removed from the group. To rejoin, add it again, then \
                  restart it or close and reopen the group",
@@ -164,6 +165,8 @@ impl fmt::Display for Failure {
 /// stores only that string.
 #[must_use]
 pub fn cure_if_undecodable(command: u64, reason: &str) -> Option<&'static str> {
+    // These words come from raft-host/src/typed/machine.rs, python/src/host/machine.rs,
+    // bindings/go/host/typed.go and include/raftcore/typed.hpp.
     reason.contains(&format!("command {command} cannot be decoded")).then_some(
         "it may have been acknowledged, so start a program that knows it, such as the one that \
          proposed it",

@@ -160,6 +160,7 @@ impl<S: StateMachine> crate::StateMachine for Adapter<S> {
         // Stop this member if it cannot decode the command. Rejecting the command would make this
         // member diverge from members that can decode it.
         let command = codec::decode_command(command).map_err(|why| {
+            // raft-host/src/engine/failure.rs matches "command N cannot be decoded".
             crate::ApplyError::Failed(format!("command {} cannot be decoded: {why}", at.index))
         })?;
         match lock(&self.0).apply(command, at) {

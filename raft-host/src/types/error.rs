@@ -93,6 +93,9 @@ impl Error {
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // raft-cli/src/commands/members.rs and python/raftcore/_host/sharing/calls.py match the
+        // prefix "not accepted: ". local_calls.py beside the latter matches "the outcome is
+        // unknown: ".
         f.write_str(match self.kind {
             ErrorKind::NotAccepted => "not accepted",
             ErrorKind::OutcomeUnknown => "the outcome is unknown",

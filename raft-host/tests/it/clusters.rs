@@ -51,6 +51,8 @@ fn new_host_at_a_reused_address_joins_its_own_cluster_not_the_old_one() {
     old.group(1).add_member(3, &old.addresses[&3]).unwrap();
     old.wait_for_event("host 3 cannot join");
     new.wait_until_told(3, "another cluster");
+    // The tool hides a warning with this word while the group has no quorum.
+    new.wait_until_told(3, "the address in add_member");
     new.add(11, 3);
     assert_eq!((old.list(1), new.list(3)), ("a".to_owned(), "a new".to_owned()));
 }

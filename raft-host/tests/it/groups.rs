@@ -71,6 +71,13 @@ fn opening_several_groups_opens_none_if_one_is_invalid() {
 }
 
 #[test]
+fn the_error_of_opening_several_groups_names_the_failed_group_once() {
+    let cluster = Cluster::founded(&[1]);
+    let error = cluster.host(1).groups([new_group(2), new_group(1)]).unwrap_err();
+    assert_eq!(error.reason, "group 1 is open already");
+}
+
+#[test]
 fn groups_with_their_own_initial_members_run_only_on_those_hosts() {
     let mut cluster = Cluster::founded(&[1, 2, 3]);
     // Host 4 is not listed in `Options::members`.
@@ -203,7 +210,9 @@ fn opening_a_group_succeeds_if_the_member_learns_of_its_removal_while_restoring(
     drop(held);
     let opened = opening.wait().unwrap();
     assert_eq!(commands(&opened[0]), "x");
-    assert!(opened[1].status().stopped.unwrap().contains("was removed"));
+    // The example store-axum exits if the reason begins with these words.
+    let reason = opened[1].status().stopped.unwrap();
+    assert!(reason.starts_with("this host was removed"), "{reason}");
     cluster.wait_for_event("was removed");
 }
 

@@ -143,7 +143,7 @@ fn errors_give_advice_for_one_lost_disk_and_for_a_lost_majority() {
     cluster.wipe(3);
     cluster.start(3);
     wait_for("an error that recommends `recover_lost_quorum`", || {
-        impatient.read("").is_err_and(|error| error.reason.contains("recover_lost_quorum"))
+        impatient.read("").is_err_and(|error| error.reason.contains("call recover_lost_quorum"))
     });
 }
 

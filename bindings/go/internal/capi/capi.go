@@ -122,6 +122,7 @@ func failure(status C.int32_t, e *C.raftcore_error) error {
 // comes from the library's thread-local last error.
 func message(e *C.raftcore_error) string {
 	text := C.GoString(&e.message[0])
+	// This suffix comes from raft-ffi/src/abi/text.rs.
 	if beginning, isCut := strings.CutSuffix(text, "[...]"); isCut {
 		if whole := C.GoString(C.raftcore_last_error()); strings.HasPrefix(whole, beginning) {
 			return whole

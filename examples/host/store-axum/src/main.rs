@@ -66,6 +66,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 async fn removal(store: &Group<Store>) -> String {
     loop {
         match store.status().stopped {
+            // These words come from raft-host/src/engine/failure.rs.
             Some(reason) if reason.starts_with("this host was removed") => return reason,
             _ => tokio::time::sleep(Duration::from_millis(500)).await,
         }

@@ -107,6 +107,7 @@ class Call:
                     raise Rejected(self._decode(data, "rejected"))
                 if not isinstance(error, OutcomeUnknown):
                     self._in_doubt -= 1
+                    # These words come from raft-host/src/runtime/driver.rs.
                     if isinstance(error, StoppedError) and "host is closed" in str(error):
                         error = self._without_owner(error)
                     elif not (isinstance(error, NotAccepted) and self.name == "wait_for_newer"):
@@ -126,6 +127,7 @@ class Call:
         """Turn the error of the last attempt into that of the whole call."""
         if not self._in_doubt or self.name == "read" or isinstance(error, OutcomeUnknown):
             return error
+        # The removed prefix comes from raft-host/src/types/error.rs, or from `_without_owner`.
         unknown = OutcomeUnknown(
             "the outcome is unknown: the command was sent, so repeat it only if it has a request "
             f"id: {str(error).removeprefix('not accepted: ')}",

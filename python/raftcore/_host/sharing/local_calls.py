@@ -40,6 +40,7 @@ class LocalCall(Call):
 
     def _true_error(self, error: Exception) -> Exception:
         if isinstance(error, OutcomeUnknown):
+            # This prefix comes from raft-host/src/types/error.rs.
             reason = str(error).removeprefix("the outcome is unknown: ")
             return NotAccepted(f"not accepted: {reason}", error.silent)
         return error

@@ -107,6 +107,7 @@ fn outcome(plan: &RecoveryPlan, folder: &Path, next: Vec<String>) -> Vec<String>
 /// Converts a library error that refers to a report by number ("report 2 ...") into a failure that
 /// names the report's file.
 fn with_path(reason: &str, paths: &[PathBuf]) -> Failure {
+    // Both "report N " and "histories" come from raft-host/src/offline/lost_quorum/survivor.rs.
     let named = (1..).zip(paths).find_map(|(number, path)| {
         let flaw = reason.strip_prefix(&format!("report {number} "))?;
         Some(Failure::at(path, format!("this report {flaw}")))

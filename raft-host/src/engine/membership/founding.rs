@@ -39,6 +39,7 @@ pub(crate) enum Objection {
 impl fmt::Display for Objection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            // advice.rs and status.rs in raft-cli/src/commands match "add_member".
             Self::AnotherFolder { reporter, host } => write!(
                 f,
                 "host {host} {ANOTHER_FOLDER} in this group, according to host {reporter}. If \
@@ -393,5 +394,17 @@ mod tests {
         assert_eq!(one.1.member_identity(), None);
         talk(&mut [&mut one, &mut founder(2, 2, &[2, 3])]);
         assert!(one.1.member_identity().is_some());
+    }
+
+    #[test]
+    fn objections_that_adding_cures_have_the_word_that_the_tool_matches() {
+        let [reporter, host] = [1, 2].map(HostId);
+        let objections = [
+            Objection::AnotherFolder { reporter, host },
+            Objection::NoFounder { reporter, host },
+            Objection::Forgotten { reporter, host },
+        ];
+        let texts = objections.map(|it| it.to_string());
+        assert_eq!(texts.each_ref().map(|it| it.contains("add_member")), [true; 3], "{texts:#?}");
     }
 }

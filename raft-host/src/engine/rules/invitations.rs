@@ -38,6 +38,7 @@ pub(crate) fn is_in_place(member: &Member, directory: &Directory) -> bool {
 
 /// The advice that a message gives for a member that has lost its data folder.
 pub(crate) fn cure_for_lost(version: Version, member: &Member) -> &'static str {
+    // raft-cli/src/commands/status.rs matches "add_member".
     if version < Version::TWO {
         "remove it, then add it again with add_member"
     } else if member.never_votes {
@@ -176,5 +177,28 @@ impl Invitations {
         let folder = accepted.or(route.folder.filter(|_| self.is_emptied(member.id)))?;
         let link = peers.directory.link(Route { folder: Some(folder), ..route })?;
         peers.may_join(link, member.address.as_deref()).then_some(folder)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::ids::HostId;
+
+    #[test]
+    fn the_cure_for_a_lost_voter_has_the_word_that_the_tool_matches() {
+        let voter = Member {
+            id: MemberId(2),
+            host: HostId(2),
+            address: None,
+            folder: None,
+            leaving: None,
+            is_settled_voter: true,
+            may_be_replaced: false,
+            never_votes: false,
+            metadata: Box::default(),
+        };
+        let cures = [Version::ONE, Version::LATEST].map(|it| cure_for_lost(it, &voter));
+        assert_eq!(cures.map(|it| it.contains("add_member")), [true; 2], "{cures:#?}");
     }
 }

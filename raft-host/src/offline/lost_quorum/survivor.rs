@@ -183,6 +183,7 @@ impl Situation {
         }
         let decisions = decide(&surveys, chosen).map_err(|TwoHistories { group, folders }| {
             let [one, other] = folders.map(|place| name(&surveys[place]));
+            // raft-cli/src/commands/recover/mod.rs matches "histories".
             Error::misuse(format!(
                 "{one} and {other} have different histories of group {group}: they belong to two \
                  clusters, or one was recovered already. Use the same reports everywhere, or \
@@ -342,6 +343,7 @@ fn read_reports(reports: &[&str]) -> Result<Vec<Survey>, Error> {
     let mut surveys: Vec<Survey> = Vec::new();
     for (number, text) in (1..).zip(reports) {
         let read = report::read(text);
+        // raft-cli/src/commands/recover/mod.rs matches the prefix "report N ".
         for survey in read.map_err(|defect| Error::misuse(format!("report {number} {defect}")))? {
             match surveys.iter().find(|known| known.folder == survey.folder) {
                 None => surveys.push(survey),

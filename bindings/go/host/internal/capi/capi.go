@@ -75,6 +75,7 @@ func failure(status C.int32_t, e *C.raftcore_error) error {
 // In that case the full text is fetched with raftcore_last_error, which is thread-local.
 func message(e *C.raftcore_error) string {
 	text := C.GoString(&e.message[0])
+	// This suffix comes from raft-ffi/src/abi/text.rs.
 	if beginning, isCut := strings.CutSuffix(text, "[...]"); isCut {
 		if whole := C.GoString(C.raftcore_last_error()); strings.HasPrefix(whole, beginning) {
 			return whole
