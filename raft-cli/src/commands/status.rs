@@ -140,8 +140,8 @@ fn troubles(status: &Value) -> Vec<String> {
     // member cannot be added without a quorum.
     let is_outdated = |warning: &Value| {
         let mut groups = items(&status["groups"]).iter();
-        // The warnings with this word come from rules/invitations.rs, membership/founding.rs,
-        // group/pending_member.rs and peers/handshake.rs in raft-host/src/engine.
+        // The warnings with this word come from rules/invitations.rs, membership/founding.rs and
+        // group/pending_member.rs in raft-host/src/engine.
         cell(&warning["text"]).contains("add_member")
             && groups.any(|group| id_of(group) == id_of(warning) && advice::lacks_quorum(group))
     };

@@ -273,8 +273,6 @@ fn each_connection_error_of_a_member_is_reported_once() {
 #[test]
 fn repeatedly_refused_dials_are_reported_as_one_event() {
     let mut cluster = Cluster::new(&[1, 2, 3]);
-    // The election timeout limits the pause between two dials.
-    cluster.change = |options| options.election_timeout = Duration::from_millis(100);
     // Nothing can count the refused dials of host 2. But the dials of host 3 have the same pauses,
     // because this listener closes each connection before the handshake.
     let third = TcpListener::bind(&cluster.addresses[&3]).unwrap();

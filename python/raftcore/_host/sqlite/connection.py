@@ -261,6 +261,7 @@ class GuardedConnection(CursorOwner):
         """Raise Rejected for the parts of a definition that the authorizer is not asked about."""
         for name, sql in self._query("SELECT name, sql FROM sqlite_master WHERE sql NOT NULL"):
             if found := rules.NEEDS_OWN_TRANSACTION.search(sql):
+                # importing/checks.py looks for the quoted words.
                 raise Rejected(f"many commands share a transaction: remove {found[0].decode()}")
             defaults = "SELECT dflt_value FROM pragma_table_xinfo(?) WHERE dflt_value NOT NULL"
             is_table = sql.startswith(b"CREATE TABLE")

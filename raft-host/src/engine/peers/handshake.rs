@@ -140,8 +140,7 @@ impl fmt::Display for Refusal {
                 "the id {host} is invalid, or two hosts have it: give each host an id of its own, \
                  above zero and below 2^63"
             ),
-            // raft-cli/src/failure.rs matches "call add_member", and
-            // raft-cli/src/commands/status.rs "add_member".
+            // raft-cli/src/failure.rs matches "call add_member".
             Self::Certificate { host, reason } => write!(
                 f,
                 "this is not host {host}: {reason}. If the host has moved, call add_member with \
@@ -161,7 +160,7 @@ impl fmt::Display for Refusal {
                  founded or recovered separately. {OTHER_CLUSTER}. The folder's other groups \
                  then lose this member too: move it only if they keep a majority"
             ),
-            // advice.rs and status.rs in raft-cli/src/commands match "add_member".
+            // raft-cli/src/commands/advice.rs matches "add_member".
             Self::OldCopy(host) => write!(
                 f,
                 "the folder of host {host} is an older copy, or a host has run on a clone of it. \
