@@ -3,6 +3,13 @@
 //! `contents.txt` has a title line, then one line per backup file with its length and checksum, and
 //! a last line with the number of files. Each checksum is copied from the end of the backup file,
 //! and covers everything before it in that file.
+//!
+//! ```text
+//! raftcore backups 1
+//! group-1.backup 300857 5d0c1e7a
+//! group-2.backup 412 09b3f6c2
+//! end 2
+//! ```
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

@@ -5,8 +5,6 @@
 //! application differs in two ways. First, it uses sockets instead of a queue, so messages may be
 //! lost, duplicated and reordered. Second, it persists its state, as the example `durable` of the
 //! crate `raftcore-log` shows.
-//!
-//! The ANCHOR lines mark the excerpts that the guide in `docs` includes.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{BuildHasher, Hasher, RandomState};
@@ -93,7 +91,6 @@ impl Member {
         Ok(member)
     }
 
-    // ANCHOR: turn
     /// Handles one Ready, if there is one. Returns the messages to send.
     pub fn turn(&mut self) -> Result<Option<Vec<Message>>, Error> {
         let Some(mut ready) = self.node.ready()? else { return Ok(None) };
@@ -124,7 +121,6 @@ impl Member {
         self.node.advance(ready)?;
         Ok(Some(sent))
     }
-    // ANCHOR_END: turn
 
     fn apply(&mut self, ready: &Ready) -> Result<(), Error> {
         for entry in &ready.committed {
@@ -147,7 +143,6 @@ impl Member {
         }
     }
 
-    // ANCHOR: receive
     /// Handles a message from the network. Invalid bytes cannot harm the node.
     pub fn receive(&mut self, bytes: Bytes) -> Result<(), Error> {
         match self.node.step_encoded(bytes) {
@@ -162,9 +157,7 @@ impl Member {
             result => result,
         }
     }
-    // ANCHOR_END: receive
 
-    // ANCHOR: read
     /// Requests a read index for a linearizable read, and returns the context that identifies the
     /// request. A context must never be reused: a response to an earlier request may arrive late,
     /// even after a restart, and its index would be stale. Therefore the context counter begins at
@@ -183,9 +176,7 @@ impl Member {
         self.reads.retain(|read| read.context != *context || read.index > self.applied);
         self.reads.len() < before
     }
-    // ANCHOR_END: read
 
-    // ANCHOR: snapshot
     /// Saves the state in a snapshot and drops the log entries that the snapshot covers.
     pub fn compact(&mut self) -> Result<(), Error> {
         let lines = self.store.iter().map(|(key, value)| format!("{key}={value}\n"));
@@ -203,7 +194,6 @@ impl Member {
         self.conf_state = snapshot.conf_state.clone();
         self.applied = snapshot.index();
     }
-    // ANCHOR_END: snapshot
 }
 
 /// The running members, the storage of the stopped ones, and the network.

@@ -1,7 +1,7 @@
 //! Membership changes: a learner joins through a snapshot, is promoted, and replaces a voter.
 //!
 //! Run this example with `cargo run -p raftcore --example membership`. It reuses the `Cluster` type
-//! from `cluster.rs`. The ANCHOR lines mark the excerpts that the guide in `docs` includes.
+//! from `cluster.rs`.
 
 use cluster::{Cluster, id};
 use raftcore::{
@@ -22,13 +22,11 @@ fn main() -> Result<(), Error> {
     // A learner receives the log but does not count in any quorum, so the group never waits for it.
     let newcomer = id(4);
     add(&mut cluster, leader, newcomer, ConfChangeKind::AddLearner)?;
-    // ANCHOR: newcomer
     // A new member ignores a snapshot that does not list it. Once the log is compacted, each new
     // member therefore needs a new snapshot. Take that snapshot after the membership change is
     // applied, so that it lists the new member.
     cluster.member(leader).compact()?;
     cluster.join(newcomer)?;
-    // ANCHOR_END: newcomer
     while !cluster.member(newcomer).store.contains_key("colour") {
         cluster.tick()?;
     }
@@ -47,7 +45,6 @@ fn main() -> Result<(), Error> {
     Ok(())
 }
 
-// ANCHOR: one
 /// Proposes a membership change for one member and waits until the change is applied.
 fn add(
     cluster: &mut Cluster,
@@ -65,9 +62,7 @@ fn add(
     assert!(matches!(outcome, ConfChangeOutcome::Appended(_)), "{outcome:?}");
     cluster.run()
 }
-// ANCHOR_END: one
 
-// ANCHOR: joint
 /// Replaces one voter with another through a joint configuration. Until the change is complete, a
 /// majority of the old voters and a majority of the new voters must agree.
 fn replace(
@@ -87,4 +82,3 @@ fn replace(
     cluster.member(leader).node.propose_conf_change(&change.into())?;
     cluster.run()
 }
-// ANCHOR_END: joint

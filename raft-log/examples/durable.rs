@@ -3,8 +3,6 @@
 //!
 //! Run this example with `cargo run -p raftcore-log --example durable`. An application that has its
 //! own database can store each Ready in that database instead, as `examples/core/kv-c` does.
-//!
-//! The ANCHOR comments mark the excerpts that the guide in `docs` includes.
 
 use std::error::Error;
 use std::path::Path;
@@ -43,7 +41,6 @@ struct Member {
 }
 
 impl Member {
-    // ANCHOR: start
     /// Bootstraps a single-member group in a new data folder, or resumes from the stored log.
     fn start(folder: &Path) -> Result<Self> {
         let storage = raftcore_log::open(folder, ConfState::default())?;
@@ -59,9 +56,7 @@ impl Member {
         member.run()?;
         Ok(member)
     }
-    // ANCHOR_END: start
 
-    // ANCHOR: turn
     fn run(&mut self) -> Result<()> {
         while let Some(ready) = self.node.ready()? {
             assert!(ready.snapshot.is_none(), "only a leader that compacts its log sends one");
@@ -81,5 +76,4 @@ impl Member {
         }
         Ok(())
     }
-    // ANCHOR_END: turn
 }

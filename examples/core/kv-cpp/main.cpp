@@ -48,7 +48,6 @@ public:
     }
     // ANCHOR_END: put
 
-    // ANCHOR: get
     /// A linearizable read. Returns nothing if no leader confirms it in time.
     std::optional<std::string> get(const std::string &key)
     {
@@ -58,7 +57,6 @@ public:
         if (!changed_.wait_for(lock, 2s, [&] { return confirmed_ == read; })) return std::nullopt;
         return map_[key];
     }
-    // ANCHOR_END: get
 
 private:
     // ANCHOR: application

@@ -41,7 +41,6 @@ static raftcore_node *node;
 static raftcore_storage *storage;
 static raftcore_error error = RAFTCORE_ERROR_INIT;
 
-/* ANCHOR: check */
 /* `check` and `require` exit the process on any error, so that the member never acts on a write
  * that failed. */
 static void check(raftcore_status status) {
@@ -55,7 +54,6 @@ static void require(bool ok, const char *what) {
     perror(what);
     exit(1);
 }
-/* ANCHOR_END: check */
 
 static void check_length(const char *what, size_t len, size_t limit) {
     if (len <= limit) return;
@@ -267,7 +265,6 @@ static void send_messages(const raftcore_messages *messages) {
 }
 /* ANCHOR_END: send */
 
-/* ANCHOR: apply */
 static void apply(const raftcore_entry *entry) {
     raftcore_slice data = entry->data;
     applied = entry->index;
@@ -293,7 +290,6 @@ static void apply(const raftcore_entry *entry) {
         if (is_mine) answer(fits ? "ok" : "error: the list is full");
     }
 }
-/* ANCHOR_END: apply */
 
 /* ANCHOR: ready */
 static void handle_ready(const raftcore_ready *ready) {
@@ -444,7 +440,6 @@ static void print_warning(void *user_data, raftcore_log_level level, const char 
     fprintf(stderr, "%.*s\n", (int)len, text);
 }
 
-/* ANCHOR: start */
 static void start(const raftcore_peer *founders, size_t count) {
     raftcore_config config;
     uint64_t last;
@@ -468,7 +463,6 @@ static void start(const raftcore_peer *founders, size_t count) {
     check(raftcore_storage_last_index(storage, &last, &error));
     if (count > 0 && last == 0) check(raftcore_node_bootstrap(node, founders, count, &error));
 }
-/* ANCHOR_END: start */
 
 int main(int argc, char **argv) {
     raftcore_peer founders[argc];

@@ -49,7 +49,6 @@ def parse_peer(text: bytes) -> raftcore.Peer:
 # ---- The storage: a file of records. Each has a type letter, a two-byte length, and the data.
 
 
-# ANCHOR: storage
 def save(path: Path, storage: MemoryStorage) -> None:
     """Atomically rewrites the member's file with the snapshot, the entries after it and the hard
     state."""
@@ -67,7 +66,6 @@ def save(path: Path, storage: MemoryStorage) -> None:
     folder = os.open(path.parent, os.O_RDONLY)
     os.fsync(folder)
     os.close(folder)
-    # ANCHOR_END: storage
 
 
 def load(path: Path, storage: MemoryStorage) -> None:
@@ -212,10 +210,8 @@ class Member:
         self.node.advance(ready)
         # ANCHOR_END: ready
 
-    # ANCHOR: change
     def propose_change(self, kind: ConfChangeKind, id: int, port: bytes = b"") -> None:
         self.node.propose_conf_change(raftcore.ConfChange(kind, id, context=port, id=self.request))
-        # ANCHOR_END: change
 
     def execute(self, command: bytes) -> None:
         leader = self.node.soft_state().leader

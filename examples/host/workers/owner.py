@@ -41,7 +41,6 @@ def report(group: raftcore.Group[Guestbook], term: int, stop: threading.Event) -
         # ANCHOR_END: host
 
 
-# ANCHOR: takeover
 @contextmanager
 def standing_by() -> Iterator[None]:
     """Within this block, open the host as soon as no other worker has it."""
@@ -70,12 +69,9 @@ def take_over(leaving: threading.Event) -> None:
             except Exception:
                 log.exception("cannot run the host, and will try again")
                 leaving.wait(1)
-                # ANCHOR_END: takeover
 
 
-# ANCHOR: alone
 if __name__ == "__main__":
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     with suppress(KeyboardInterrupt), hosting():
         threading.Event().wait()
-# ANCHOR_END: alone

@@ -272,7 +272,6 @@ func (m *member) apply(entry *pb.Entry) {
 	}
 }
 
-// ANCHOR: ready
 func (m *member) handleReady(rd raft.EncodedReady) {
 	// 1. Send the messages that need not wait for the disk.
 	m.send(rd.Outgoing)
@@ -305,8 +304,6 @@ func (m *member) handleReady(rd raft.EncodedReady) {
 	m.node.Advance(rd.Ready)
 	check(m.node.Err())
 }
-
-// ANCHOR_END: ready
 
 func (m *member) proposeChange(kind pb.ConfChangeType, id uint64, port []byte) error {
 	change := &pb.ConfChange{Type: &kind, NodeId: &id, Context: port, Id: new(m.request)}

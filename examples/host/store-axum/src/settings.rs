@@ -9,6 +9,15 @@
 //! | `STORE_HTTP` | where it listens for clients | port 8100 + N of the loopback |
 //! | `STORE_FOLDER` | its data folder | `store-N` |
 //! | `STORE_TLS` | a folder with the files that `raftcore certs` makes | no TLS |
+//!
+//! The listed hosts are added to the option `members`, so that emptied founders wait for them, and
+//! found no second cluster:
+//!
+//! - The list wins where an id or an address repeats. But a restarted host announces its address
+//!   only if the list and `STORE_MEMBERS` agree on it. Otherwise it sets `address` to the empty
+//!   text. If such a host moves, or shows no address, run `raftcore members add` for it.
+//! - If the list is invalid, a host with an empty folder does not start. Any other that has
+//!   `STORE_LISTEN` starts, with `first_start` set to `Join`.
 
 use std::env;
 use std::path::{Path, PathBuf};

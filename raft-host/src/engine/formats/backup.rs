@@ -2,7 +2,23 @@
 //!
 //! A CRC-32C follows the header, each block and the trailer. Each checksum covers all parts up to
 //! that point. A reader can therefore verify data before returning it, and detects missing or
-//! swapped blocks. `docs/src/host-backups.md` has the layout.
+//! swapped blocks. The checksums themselves are not covered. Numbers are little-endian.
+//!
+//! | part | bytes | contents |
+//! |---|---|---|
+//! | start | 16 | `raftcore backup` and a line feed |
+//! | | 4 | the format: 1 |
+//! | header | 8 | the group |
+//! | | 8, 8 | the term and index of the snapshot's last entry |
+//! | | 8 | the member's term |
+//! | | 8 | the backup's time, in microseconds since 1970; with `--last-snapshot`, the time of its last command |
+//! | | 8 | the length of the snapshot |
+//! | each block | 65,536 | the next bytes of the snapshot; the last block may be shorter |
+//! | trailer | 16 | `raftcore ends`, a line feed and two zero bytes |
+//!
+//! The start part has this layout in every format, so a reader can tell a newer format from damage.
+//! The snapshot consists of a 4-byte length, the host's state of that length
+//! (`docs/src/host-protocol.md`), and the output of `save`.
 
 use std::io::{self, Read, Write};
 use std::{error, fmt};
