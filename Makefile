@@ -158,7 +158,7 @@ bench: ## measure all beside the peers, 30 minutes: RESUME=1, WITHOUT=dragonboat
 	$(if $(WORKLOAD),$(or $(BENCH_$(WORKLOAD)),benches/bench.py $(WORKLOAD)),benches/measure.py) \
 		$(if $(RESUME),--resume) $(if $(WITHOUT),--without $(WITHOUT))
 
-bench-publish: ### write the result pages, the plots and README's tables from the last make bench
+bench-publish: ### write the result pages, the plots and README's picture from the last make bench
 	tools/setup bench
 	benches/venv
 	target/bench/venv/bin/python benches/publish.py

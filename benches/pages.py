@@ -206,17 +206,17 @@ LOG_SECTIONS = {
     ),
 }
 
-README_HOST = """**The host** beside other libraries, each tuned: three processes on one machine,
-synced writes of 16 bytes, linearizable reads on the leader, default timers. The slow disk syncs in
-10 ms, under {write_rate:,} writes and {read_rate:,} reads a second at random times. Bold is a
-language's best, and a dash means not measured. raftcore packs waiting commands into one log entry.
-If their users write such code, the others in Go reach these writes/s: {batchers}."""
-README_CORE = """**The core**: the CPU time to commit an entry of 128 bytes on three members in one
-process, without a disk. "Encoded" adds the time to serialize and parse the messages. libraft sends
-{late:.0f} messages for an entry, and its followers apply it a round later; we send {ours:.0f}. If a
-heartbeat makes them apply it at once, libraft sends {prompt:.0f}, and we need {ratio:.2f} times its
-time for one entry in C."""
-# The rows of README's tables, by language. Each row has a title, and the contenders of which it
+GUIDE_HOST = """**The host** runs in three processes on one machine, with synced writes of 16 bytes,
+linearizable reads on the leader, and default timers. The slow disk syncs in 10 ms, under
+{write_rate:,} writes and {read_rate:,} reads a second at random times. Each library is tuned. Bold
+is a language's best, and a dash means not measured. raftcore packs waiting commands into one log
+entry. If their users write such code, the others in Go reach these writes/s: {batchers}."""
+GUIDE_CORE = """**The core** commits entries of 128 bytes on three members in one process, without a
+disk. The figures are CPU time, and "encoded" includes serializing and parsing the messages. libraft
+sends {late:.0f} messages for an entry, and its followers apply it a round later; we send
+{ours:.0f}. If a heartbeat makes them apply it at once, libraft sends {prompt:.0f}, and takes
+{time} ns for one entry."""
+# The rows of the guide's tables, by language. Each row has a title, and the contenders of which it
 # shows the best.
 HOST_ROWS = {
     "Rust": {"raftcore, with callbacks": ["raftcore"]},
@@ -243,9 +243,7 @@ CORE_ROWS = {
     "C": {"raftcore": ["raftcore-c"], "libraft 0.22, applying a round later": ["c-raft-0.22-late"]},
     "Go": {
         "raftcore, through etcd's API": ["raftcore-go"],
-        "raftcore, through [its API for bytes](docs/src/go.md#messages-as-bytes)": [
-            "raftcore-go-bytes"
-        ],
+        "raftcore, through [its API for bytes](go.md#messages-as-bytes)": ["raftcore-go-bytes"],
         "etcd's raft 3.6": ["etcd-raft-3.6"],
         "etcd's raft 3.7": ["etcd-raft"],
     },
@@ -270,7 +268,7 @@ CORE_COLUMNS = [
     ("one at a time, encoded", "W2", "batch=1"),
     ("per entry in batches of 16, encoded", "W2", "batch=16"),
 ]
-# The peers that have a row with a batcher, and their names in README.
+# The peers that have a row with a batcher, and their names in the guide.
 BATCHERS = {"dragonboat": "dragonboat", "hashicorp": "hashicorp/raft"}
 MISSING = "\N{EN DASH}"
 
@@ -385,7 +383,7 @@ def every(run: Run) -> Iterator[tuple[str, str]]:
 
 
 class Column(NamedTuple):
-    """A column of a table in README."""
+    """A column of a table in the guide."""
 
     title: str
     unit: str
@@ -408,7 +406,7 @@ class Column(NamedTuple):
 
 
 class Percentiles(NamedTuple):
-    """A column of a table in README whose cells have a median and a 99th percentile."""
+    """A column of a table in the guide whose cells have a median and a 99th percentile."""
 
     title: str
     median: Column
@@ -440,15 +438,15 @@ def short_core(rows: list[dict]) -> str:
     return by_language(CORE_ROWS, columns)
 
 
-def beside_libraft(rows: list[dict]) -> dict[str, float]:
-    """The messages for an entry of raftcore and of both variants of libraft, and the ratio of our
-    time to that of the variant whose followers apply as early as ours."""
+def beside_libraft(rows: list[dict]) -> dict[str, object]:
+    """The messages for an entry of raftcore and of both variants of libraft, and the time of the
+    variant whose followers apply as early as ours."""
     names = {"ours": "raftcore-c", "prompt": "c-raft-0.22", "late": "c-raft-0.22-late"}
     messages, times = (
         {key: report.pick(rows, "W1", "batch=1", metric)[names[key]]["median"] for key in names}
         for metric in ("messages_per_entry", "cpu_ns_per_entry")
     )
-    return messages | {"ratio": times["ours"] / times["prompt"]}
+    return {**messages, "time": number(times["prompt"])}
 
 
 def on_slow_disk(tables: dict, call: str) -> Percentiles:
@@ -485,14 +483,14 @@ def batchers(tables: dict) -> str:
     return " and ".join(rates)
 
 
-def readme(run: Run) -> str:
-    """The text between the benchmark markers in README.md."""
+def overview(run: Run) -> str:
+    """The text between the benchmark markers in docs/src/performance.md."""
     host, core = (run["parts"][name]["results"] for name in ("host", "core"))
     parts = [
-        prose(README_HOST, batchers=batchers(host["tables"]), **host["settings"]),
+        prose(GUIDE_HOST, batchers=batchers(host["tables"]), **host["settings"]),
         short_host(host["tables"]),
-        prose(README_CORE, **beside_libraft(core["rows"])),
+        prose(GUIDE_CORE, **beside_libraft(core["rows"])),
         short_core(core["rows"]),
-        prose("[All figures](docs/src/performance.md). {origin}", origin=origin(run)),
+        prose("{origin}", origin=origin(run)),
     ]
     return "\n\n".join(parts) + "\n"

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Writes all published results from one run of `make bench`: the pages benches/RESULTS*.md, the
-plots in docs/src/plots, and the tables in README.md. This script measures nothing, so it can be
-rerun after the wording in pages.py changes. `make bench-publish` calls it.
+plots in docs/src/plots, the tables in docs/src/performance.md, and README's picture and sentences.
+This script measures nothing, so it can be rerun after the wording in pages.py or headline.py
+changes. `make bench-publish` calls it.
 
     benches/publish.py [RUN]                  RUN is a file in target/bench-runs (default: newest)
     benches/publish.py RUN --draft FOLDER     write to FOLDER, even if RUN must not be published
@@ -11,29 +12,40 @@ import argparse
 import re
 from pathlib import Path
 
+import headline
 import pages
 import record
 import report
 from record import ROOT, Run
 from workloads import WORKLOADS
 
+OVERVIEW = "docs/src/performance.md"
 PLOTS = ["W1", "W2", "W8"]
 MARKS = re.compile(r"(<!-- bench -->\n).*?(<!-- end of bench -->\n)", re.DOTALL)
 
 
-def texts(run: Run) -> dict[str, str]:
-    """Returns the new text of README.md and of each page of benchmark results, by path."""
-    readme, count = MARKS.subn(
-        lambda found: found[1] + pages.readme(run) + found[2], (ROOT / "README.md").read_text()
+def filled(name: str, generated: str) -> str:
+    """Returns the text of a page, with `generated` between its bench markers."""
+    text, count = MARKS.subn(
+        lambda found: found[1] + generated + found[2], (ROOT / name).read_text()
     )
     if count != 1:
-        raise SystemExit("publish: README.md needs exactly one pair of bench markers")
-    return {"README.md": readme, **{f"benches/{name}": text for name, text in pages.every(run)}}
+        raise SystemExit(f"publish: {name} needs exactly one pair of bench markers")
+    return text
+
+
+def texts(run: Run) -> dict[str, str]:
+    """Returns the new text of each page that has benchmark results, by path."""
+    parts = {"README.md": headline.text(run), OVERVIEW: pages.overview(run)}
+    return {
+        **{name: filled(name, generated) for name, generated in parts.items()},
+        **{f"benches/{name}": text for name, text in pages.every(run)},
+    }
 
 
 def plots(run: Run) -> dict[str, str]:
     rows = run["parts"]["core"]["results"]["rows"]
-    return {
+    return {headline.PICTURE: headline.picture(run)} | {
         f"docs/src/plots/{workload.name}.svg": report.plot(workload, rows)
         for workload in WORKLOADS
         if workload.name in PLOTS

@@ -19,7 +19,13 @@ ROOT = Path(__file__).resolve().parent.parent
 RUNS = ROOT / "target" / "bench-runs"
 PARTS = ["core", "services", "host", "groups", "log"]
 # Files that affect only the presentation. Changing them cannot change a benchmark result.
-WORDING = ["*.md", "docs/src/plots/*", "benches/pages.py", "benches/publish.py"]
+WORDING = [
+    "*.md",
+    "docs/src/plots/*",
+    "benches/headline.py",
+    "benches/pages.py",
+    "benches/publish.py",
+]
 
 Run = dict[str, Any]
 

@@ -1,14 +1,17 @@
 """Turns the results of bench.py into tables and plots. Nothing is measured here."""
 
 import io
+from types import ModuleType
+from typing import Any
 
 from tables import grid
 from workloads import METRICS
 
 OURS = "raftcore"
+Row = dict[str, Any]
 
 
-def pick(rows, workload, variant, metric):
+def pick(rows: list[Row], workload: str, variant: str, metric: str) -> dict[str, Row]:
     """The measurements for one line of a table, by contender."""
     return {row["contender"]: row for row in rows
             if (row["workload"], row["variant"], row["metric"]) == (workload, variant, metric)}
@@ -75,24 +78,33 @@ def allocation_lines(workload, rows):
             for variant in workload.variants for metric in metrics]
 
 
-def plot(workload, rows) -> str:
-    """A workload as a bar chart in SVG."""
-    import matplotlib  # imported here, because only benches/venv has matplotlib
+def pyplot() -> ModuleType:
+    """Returns matplotlib's pyplot, set up so that the same figure gives the same SVG."""
+    import matplotlib.pyplot  # imported here, because only benches/venv has matplotlib
     matplotlib.use("svg")
     matplotlib.rcParams.update({"svg.hashsalt": "raftcore", "svg.fonttype": "none"})
-    from matplotlib import pyplot
+    return matplotlib.pyplot
+
+
+def svg(figure: Any) -> str:
+    """Closes a figure of matplotlib, and returns it as SVG."""
+    text = io.StringIO()
+    figure.savefig(text, format="svg", bbox_inches="tight", metadata={"Date": None})
+    pyplot().close(figure)
+    return "".join(f"{line.rstrip()}\n" for line in text.getvalue().splitlines())
+
+
+def plot(workload, rows) -> str:
+    """A workload as a bar chart in SVG."""
     lines = [(title, pick(rows, workload.name, variant, metric))
              for title, variant, metric in lines_of(workload)]
     names = list(dict.fromkeys(name for _, found in lines for name in found))
-    figure, axes = pyplot.subplots(figsize=(9, 4.5))
+    figure, axes = pyplot().subplots(figsize=(9, 4.5))
     draw_bars(axes, lines, names)
     axes.set_title(workload.title)
     axes.set_ylabel(workload.metric)
     axes.legend(fontsize="small", loc="upper left", bbox_to_anchor=(1, 1))
-    text = io.StringIO()
-    figure.savefig(text, format="svg", bbox_inches="tight", metadata={"Date": None})
-    pyplot.close(figure)
-    return "".join(f"{line.rstrip()}\n" for line in text.getvalue().splitlines())
+    return svg(figure)
 
 
 def draw_bars(axes, lines, names):

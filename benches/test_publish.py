@@ -10,6 +10,7 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
+import headline
 import measure
 import pages
 import publish
@@ -214,6 +215,8 @@ class Resuming(unittest.TestCase):
 class Pages(unittest.TestCase):
     def test_each_page_names_the_commit_and_machine(self) -> None:
         texts = publish.texts(whole_run())
+        # README has no conditions, and links to the overview for them.
+        self.assertIn(f"]({publish.OVERVIEW})", texts.pop("README.md"))
         self.assertEqual(len(texts), 1 + len(record.PARTS))
         for name, text in texts.items():
             self.assertIn(
@@ -227,11 +230,11 @@ class Pages(unittest.TestCase):
         rows = [line for line in text.splitlines() if RELEASE in line]
         self.assertEqual(rows, [f"| release {RELEASE} | 1.25 |"] * 2)
 
-    def test_the_readme_has_the_figures_of_the_result_pages(self) -> None:
+    def test_the_overview_has_the_figures_of_the_result_pages(self) -> None:
         texts = publish.texts(whole_run())
         self.assertIn("| raftcore | 4,000 |", texts["benches/RESULTS-host.md"])
         self.assertIn("| hashicorp, with a batcher | 9,000 |", texts["benches/RESULTS-host.md"])
-        self.assertIn("hashicorp/raft 9,000", " ".join(texts["README.md"].split()))
+        self.assertIn("hashicorp/raft 9,000", " ".join(texts[publish.OVERVIEW].split()))
         for row in (
             r"Rust.*raftcore.* 4,000 writes/s.* 0\.1 s",
             r"C .*raftcore.*\b500 reads/s.*\b0\.2 s",
@@ -241,15 +244,15 @@ class Pages(unittest.TestCase):
             r"raft 3\.6.* 400 ns",
             r"raft 3\.7.*\b200 ns",
         ):
-            self.assertRegex(texts["README.md"], row)
+            self.assertRegex(texts[publish.OVERVIEW], row)
 
-    def test_the_readme_shows_the_best_variant_of_a_peer_and_marks_who_is_ahead(self) -> None:
-        readme = pages.readme(whole_run())
-        self.assertRegex(readme, r"raftcore.*\*\*50 ns")
-        self.assertRegex(readme, r"raft-rs.* 70 ns")
-        self.assertRegex(readme, r"hashicorp.*\*\*3,000 writes/s")
+    def test_the_overview_shows_the_best_variant_of_a_peer_and_marks_who_is_ahead(self) -> None:
+        overview = pages.overview(whole_run())
+        self.assertRegex(overview, r"raftcore.*\*\*50 ns")
+        self.assertRegex(overview, r"raft-rs.* 70 ns")
+        self.assertRegex(overview, r"hashicorp.*\*\*3,000 writes/s")
 
-    def test_the_readme_has_a_row_for_each_form_of_calls(self) -> None:
+    def test_the_overview_has_a_row_for_each_form_of_calls(self) -> None:
         for row in (
             r"C \| raftcore, with blocking calls.* 500 writes/s",
             r"C \| raftcore, with callbacks.*\*\*900 writes/s",
@@ -257,26 +260,26 @@ class Pages(unittest.TestCase):
             r"dragonboat v4, with blocking calls.* 700 writes/s",
             r"dragonboat v4, asynchronous.* 800 writes/s",
         ):
-            self.assertRegex(pages.readme(whole_run()), row)
+            self.assertRegex(pages.overview(whole_run()), row)
 
-    def test_the_readme_has_the_leaders_latencies_on_the_slowest_disk(self) -> None:
+    def test_the_overview_has_the_leaders_latencies_on_the_slowest_disk(self) -> None:
         run = whole_run()
         lines = run["parts"]["host"]["results"]["tables"][loads.RANDOM[10]]
         lines["hashicorp, on the leader"][0]["read_p99"] = 1
-        readme = pages.readme(run)
-        self.assertRegex(readme, r"Rust.* 0\.2 ms / 3 ms \| 17 ms / 23 ms \|")
-        self.assertRegex(readme, r"hashicorp.* 0\.6 ms / \*\*1 ms\*\* \| 51 ms / 69 ms \|")
+        overview = pages.overview(run)
+        self.assertRegex(overview, r"Rust.* 0\.2 ms / 3 ms \| 17 ms / 23 ms \|")
+        self.assertRegex(overview, r"hashicorp.* 0\.6 ms / \*\*1 ms\*\* \| 51 ms / 69 ms \|")
 
-    def test_the_readme_has_no_latency_of_a_peer_whose_calls_failed_on_the_slow_disk(self) -> None:
+    def test_the_overview_has_no_latency_of_a_peer_whose_calls_failed_on_a_slow_disk(self) -> None:
         run = whole_run()
         lines = run["parts"]["host"]["results"]["tables"][loads.RANDOM[10]]
         lines["hashicorp, on the leader"][0]["fails"] = 1
-        self.assertRegex(pages.readme(run), rf"hashicorp.*( {pages.MISSING} \|){{2}}\n")
+        self.assertRegex(pages.overview(run), rf"hashicorp.*( {pages.MISSING} \|){{2}}\n")
 
-    def test_the_readme_compares_the_core_with_both_variants_of_libraft(self) -> None:
-        readme = " ".join(pages.readme(whole_run()).split())
-        self.assertIn("a round later | **40 ns**", readme)
-        self.assertRegex(readme, r"sends 4 messages.*we send 6\..*sends 8, and we need 1\.10 times")
+    def test_the_overview_compares_the_core_with_both_variants_of_libraft(self) -> None:
+        overview = " ".join(pages.overview(whole_run()).split())
+        self.assertIn("a round later | **40 ns**", overview)
+        self.assertRegex(overview, r"sends 4 messages.*we send 6\..*sends 8, and takes 60 ns")
 
     def test_the_pages_name_the_versions_of_the_peers_that_are_built(self) -> None:
         for abouts, name, folder, module in (
@@ -315,6 +318,33 @@ class Pages(unittest.TestCase):
         goals = {"0.25; goal at most 0.1", "0.25; goal at most 0.85", "0.25; goal at least 0.95"}
         self.assertLessEqual(goals, texts(loads.GOALS_BESIDE))
         self.assertEqual(texts("9.0.0"), {"0.25"})
+
+
+class Headline(unittest.TestCase):
+    def test_each_language_has_our_best_calls_beside_the_best_peer_with_its_batcher(self) -> None:
+        self.assertEqual(
+            headline.of_host(whole_run(), headline.SUBJECTS[1]),
+            [("C", 900, "libraft", 600, True), ("Go", 2000, "dragonboat", 100_000, False)],
+        )
+
+    def test_a_language_without_a_measured_peer_is_left_out(self) -> None:
+        self.assertEqual(
+            headline.of_host(whole_run(), headline.SUBJECTS[3]), [("C", 0.2, "libraft", 2.9, True)]
+        )
+
+    def test_the_readme_says_where_raftcore_is_ahead_and_where_a_peer_is(self) -> None:
+        run = whole_run()
+        host = run["parts"]["host"]["results"]["tables"][summary.SMALL]
+        host["raftcore-c"][0]["p50"] = host["raftcore-go"][0]["p50"] = 0.5
+        readme = " ".join(publish.texts(run)["README.md"].split())
+        self.assertIn(f"]({headline.PICTURE})", readme)
+        self.assertIn(
+            "raftcore is ahead with one writer, with many writers in C, in reads in C, and in "
+            "failover in C. But dragonboat is ahead with many writers in Go, dragonboat is ahead "
+            "in reads in Go, and our core takes more CPU time for a single entry than libraft "
+            "and etcd's raft 3.7.",
+            readme,
+        )
 
 
 if __name__ == "__main__":

@@ -101,14 +101,14 @@ class Checks(unittest.TestCase):
         self.check(reference("| `id` |\n`tls`", "pub id: u64, pub tls: Tls"), "`tls` has no row")
         self.check(reference("| `id` |", ""), "no longer found")
 
-    def test_readme_figures_that_differ_from_the_benchmark_are_reported(self):
-        readme = "<!-- bench -->\n| raftcore | 1,200 writes/s |\n"
-        self.check(tidy.check_headline(readme, "| ours | 1,200 |"))
-        self.check(tidy.check_headline(readme, "| ours | 1,300 |"), "1,200 is not in")
-        self.check(tidy.check_headline("", ""), "no figures")
-        pair = readme.replace("1,200 writes/s", "**1,200 writes/s** | 3,400 ns")
-        self.check(tidy.check_headline(pair, "| ours | 1200 | 3400 |"))
-        self.check(tidy.check_headline(pair, "| ours | 1200 | 3500 |"), "3,400 is not in")
+    def test_published_figures_that_differ_from_the_benchmark_are_reported(self):
+        page = "<!-- bench -->\n| raftcore | 1,200 writes/s |\n"
+        self.check(tidy.check_overview(page, "| ours | 1,200 |"))
+        self.check(tidy.check_overview(page, "| ours | 1,300 |"), "1,200 is not in")
+        self.check(tidy.check_overview("", ""), "no figures")
+        pair = page.replace("1,200 writes/s", "**1,200 writes/s** | 3,400 ns")
+        self.check(tidy.check_overview(pair, "| ours | 1200 | 3400 |"))
+        self.check(tidy.check_overview(pair, "| ours | 1200 | 3500 |"), "3,400 is not in")
 
     def test_unknown_names_in_backticks_are_reported(self):
         def names(text):

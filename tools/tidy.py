@@ -434,17 +434,17 @@ def check_reference(page, text, source, pattern):
             yield f"{page}: `{name}` has no row"
 
 
-def check_headline(readme, results):
-    """Checks that the performance figures in README.md also appear in the benchmark's result
-    pages."""
-    tables = readme.partition("<!-- bench -->")[2].partition("<!-- end of bench -->")[0]
+def check_overview(page, results):
+    """Checks that the figures in the guide's page on performance also appear in the benchmark's
+    result pages."""
+    tables = page.partition("<!-- bench -->")[2].partition("<!-- end of bench -->")[0]
     # A cell has a figure and its unit.
     figures = re.findall(r"\| ([\d.,]+) [a-z/]+(?= \|)", tables.replace("*", ""))
     if not figures:
-        yield "README.md: no figures from the benchmark were found"
+        yield "performance.md: no figures from the benchmark were found"
     for figure in figures:
         if f"| {figure} " not in results and f"| {figure.replace(',', '')} " not in results:
-            yield f"README.md: {figure} is not in the results of the benchmark"
+            yield f"performance.md: {figure} is not in the results of the benchmark"
 
 
 def check_symlink(name, target):
@@ -487,7 +487,7 @@ def problems():
     for page, source, pattern in REFERENCES:
         yield from check_reference(page, read(page), read(source), pattern)
     results = "".join(read(name) for name in files if name.startswith("benches/RESULTS"))
-    yield from check_headline(read("README.md"), results)
+    yield from check_overview(read("docs/src/performance.md"), results)
     yield from check_architecture(read("ARCHITECTURE.md"), files)
 
 

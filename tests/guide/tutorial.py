@@ -40,7 +40,7 @@ def with_check(line: str) -> str:
 
 def script(page: str) -> str:
     install, *blocks = re.findall(r"(?ms)^```sh\n(.*?)^```$", page)
-    if f"`{install.strip()}`" not in (ROOT / "README.md").read_text():
+    if f"\n{install.strip()}\n" not in (ROOT / "README.md").read_text():
         sys.exit(f"the tutorial and README install the package differently: {install}")
     return PRELUDE + "\n".join(map(with_check, "".join(blocks).splitlines()))
 

@@ -11,6 +11,7 @@ static void deliver(const raftcore_messages *messages) {
         raftcore_node_step(nodes[m->to - 1], m->encoded.data, m->encoded.len, NULL);
 }
 
+/* ANCHOR: drive */
 /* The Ready loop: send, persist, send, apply and advance, in this order. */
 static void drive(int n) {
     const raftcore_ready *ready;
@@ -27,6 +28,7 @@ static void drive(int n) {
         raftcore_node_advance(nodes[n], ready, NULL);
     }
 }
+/* ANCHOR_END: drive */
 
 int main(void) {
     const raftcore_peer members[] = {{.id = 1}, {.id = 2}, {.id = 3}};

@@ -1,0 +1,152 @@
+"""README's picture of the host's speed, and the three sentences below it. Nothing is measured here.
+
+raftcore is compared with the best peer of the same language, each with its best form of calls."""
+
+from collections.abc import Callable, Iterator
+from fnmatch import fnmatch
+from typing import Any, NamedTuple
+
+import pages
+import report
+from record import Run
+from tables import medians, number
+
+PICTURE = "docs/src/plots/host.svg"
+OURS = "raftcore"
+TEXT = """This is the host beside the best other library in C and in Go, each with its fastest
+calls, in three processes on one machine that sync every write
+([tables and conditions](docs/src/performance.md)). {ahead} {behind}"""
+# For each language: its libraries, each with a pattern for the names of its contenders.
+LIBRARIES = {
+    "C": {OURS: "raftcore-c*", "libraft": "libraft*"},
+    "Go": {OURS: "raftcore-go*", "dragonboat": "dragonboat*", "hashicorp/raft": "hashicorp*"},
+}
+CORES = {
+    "C": {OURS: "raftcore-c", "libraft": "c-raft*"},
+    "Go": {OURS: "raftcore-go", "etcd's raft 3.6": "etcd-raft-3.6", "etcd's raft 3.7": "etcd-raft"},
+}
+
+
+class Subject(NamedTuple):
+    """One panel of the picture."""
+
+    title: str
+    phrase: str
+    """What completes the words "is ahead"."""
+    unit: str
+    table: str
+    metric: str
+    best: Callable[..., Any]
+    """`min` or `max`."""
+
+
+SUBJECTS = [
+    Subject("One writer: latency", "with one writer", "ms", "one writer, 16 bytes", "p50", min),
+    Subject("256 writers", "with many writers", "writes/s", pages.SMALL_WRITES, "rate", max),
+    Subject("256 readers, linearizable", "in reads", "reads/s", "256 reads in flight", "rate", max),
+    Subject(
+        "Failover after kill -9 of the leader",
+        "in failover",
+        "s",
+        "failover under writes",
+        "failover",
+        min,
+    ),
+]
+
+
+class Pair(NamedTuple):
+    """raftcore's figure in one language, and that of the best peer there."""
+
+    language: str
+    ours: float
+    peer: str
+    theirs: float
+    is_ahead: bool
+
+
+def pairs(
+    figures: dict[str, float], languages: dict[str, dict[str, str]], best: Callable[..., Any]
+) -> Iterator[Pair]:
+    """Yields a pair for each language in which a peer was measured."""
+    for language, libraries in languages.items():
+        found = {
+            library: best(values)
+            for library, pattern in libraries.items()
+            if (values := [value for name, value in figures.items() if fnmatch(name, pattern)])
+        }
+        ours = found.pop(OURS, None)
+        if ours is not None and found:
+            peer = best(found, key=found.get)
+            yield Pair(language, ours, peer, found[peer], best(ours, found[peer]) != found[peer])
+
+
+def of_host(run: Run, subject: Subject) -> list[Pair]:
+    lines = run["parts"]["host"]["results"]["tables"][subject.table]
+    figures = {name: medians(rounds)[subject.metric] for name, rounds in lines.items()}
+    return list(pairs(figures, LIBRARIES, subject.best))
+
+
+def of_core(run: Run) -> list[Pair]:
+    """Compares the CPU time for a single entry."""
+    rows = report.pick(run["parts"]["core"]["results"]["rows"], "W1", "batch=1", "cpu_ns_per_entry")
+    return list(pairs({name: row["median"] for name, row in rows.items()}, CORES, min))
+
+
+def series(items: list[str]) -> str:
+    return " and ".join(items) if len(items) < 3 else f"{', '.join(items[:-1])}, and {items[-1]}"
+
+
+def text(run: Run) -> str:
+    """Returns the text between the benchmark markers in README.md."""
+    ahead, behind = [], []
+    for subject in SUBJECTS:
+        found = of_host(run, subject)
+        won = [pair.language for pair in found if pair.is_ahead]
+        if won:
+            is_everywhere = len(won) == len(LIBRARIES)
+            ahead.append(subject.phrase + ("" if is_everywhere else f" in {series(won)}"))
+        behind += [
+            f"{pair.peer} is ahead {subject.phrase} in {pair.language}"
+            for pair in found
+            if not pair.is_ahead
+        ]
+    if cores := [pair.peer for pair in of_core(run) if not pair.is_ahead]:
+        behind.append(f"our core takes more CPU time for a single entry than {series(cores)}")
+    sentences = pages.prose(
+        TEXT,
+        ahead=f"raftcore is ahead {series(ahead)}." if ahead else "raftcore is nowhere ahead.",
+        behind=f"But {series(behind)}." if behind else "No peer is ahead in any of these.",
+    )
+    return f"![The host beside the best other library]({PICTURE})\n\n{sentences}\n"
+
+
+def picture(run: Run) -> str:
+    """Returns the picture as SVG."""
+    figure, panels = report.pyplot().subplots(2, 2, figsize=(10, 4), layout="constrained")
+    for axes, subject in zip(panels.flat, SUBJECTS, strict=True):
+        draw(axes, subject, of_host(run, subject))
+    return report.svg(figure)
+
+
+def draw(axes: Any, subject: Subject, found: list[Pair]) -> None:
+    places, names = [], []
+    by_language = {pair.language: pair for pair in found}
+    for row, language in enumerate(LIBRARIES):
+        own_places = [2.5 * row, 2.5 * row + 1]
+        if not (pair := by_language.get(language)):
+            axes.text(0, 2.5 * row + 0.5, f"  {language}: no other library to compare", va="center")
+            continue
+        figures = [pair.ours, pair.theirs]
+        bars = axes.barh(own_places, figures, color=["#1f6feb", "#a0a8b0"])
+        axes.bar_label(bars, [f"{number(figure)} {subject.unit}" for figure in figures], padding=4)
+        places += own_places
+        names += [f"{language}: {OURS}", f"{language}: {pair.peer}"]
+    better = "less" if subject.best is min else "more"
+    axes.set_title(f"{subject.title} ({better} is better)", loc="left", size=10, weight="bold")
+    axes.set_yticks(places, names)
+    axes.set_ylim(2.5 * len(LIBRARIES) - 0.8, -0.7)
+    axes.set_xticks([])
+    axes.margins(x=0.45)
+    axes.tick_params(length=0)
+    axes.spines[["top", "right", "bottom"]].set_visible(False)
