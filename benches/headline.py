@@ -14,8 +14,8 @@ from tables import medians, number
 PICTURE = "docs/src/plots/host.svg"
 OURS = "raftcore"
 TEXT = """This is the host beside the best other library in C and in Go, each with its fastest
-calls, in three processes on one machine that sync every write
-([tables and conditions](docs/src/performance.md)). {ahead} {behind}"""
+calls and any batching that its user could add, in three processes on one machine that sync every
+write ([tables and conditions](docs/src/performance.md)). {ahead} {behind}"""
 # For each language: its libraries, each with a pattern for the names of its contenders.
 LIBRARIES = {
     "C": {OURS: "raftcore-c*", "libraft": "libraft*"},
@@ -111,7 +111,7 @@ def text(run: Run) -> str:
             for pair in found
             if not pair.is_ahead
         ]
-    if cores := [pair.peer for pair in of_core(run) if not pair.is_ahead]:
+    if cores := [f"{pair.peer} in {pair.language}" for pair in of_core(run) if not pair.is_ahead]:
         behind.append(f"our core takes more CPU time for a single entry than {series(cores)}")
     sentences = pages.prose(
         TEXT,

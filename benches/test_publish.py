@@ -342,7 +342,7 @@ class Headline(unittest.TestCase):
             "raftcore is ahead with one writer, with many writers in C, in reads in C, and in "
             "failover in C. But dragonboat is ahead with many writers in Go, dragonboat is ahead "
             "in reads in Go, and our core takes more CPU time for a single entry than libraft "
-            "and etcd's raft 3.7.",
+            "in C and etcd's raft 3.7 in Go.",
             readme,
         )
 
