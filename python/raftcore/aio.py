@@ -61,7 +61,6 @@ from ._core.applier import Applier, Callbacks, Owner
 from ._core.compactor import Compactor
 from ._core.events import Event, LeaderChanged, MembersChanged, RoleChanged, SnapshotRestored
 from ._core.handover import Handover
-from ._core.local_network import LocalNetwork, _LocalTransport
 from ._core.node_log import NodeLog, Storage
 from ._core.pacing import Pacing
 from ._core.proposals import Proposals
@@ -100,13 +99,13 @@ __all__ = [
 # Set `__module__`, so that tracebacks and pickles name this public module.
 for _public in (
     *(Connection, Group, Host, Session, SnapshotTransport, Storage, Transport),
-    *(LeaderChanged, MembersChanged, RoleChanged, SnapshotRestored, LocalNetwork, _LocalTransport),
+    *(LeaderChanged, MembersChanged, RoleChanged, SnapshotRestored),
 ):
     _public.__module__ = __name__
 
 # `typing.get_type_hints` looks in this module for the events' `Position`. Programs could always
 # import the other names from it.
-_KEPT_IMPORTS = (Position, RaftError, Sequence, dataclass, deque, field)
+_KEPT_IMPORTS = (Position, dataclass, field)
 
 _log = logging.getLogger("raftcore")
 
@@ -716,5 +715,51 @@ class Node:
         self._wake.set()
 
 
-# Let `typing.get_type_hints` find this class instead of the protocol that stands for it.
-LocalNetwork.join.__globals__["Node"] = Node
+class LocalNetwork:
+    """An in-process network between nodes, for tests and experiments."""
+
+    def __init__(self) -> None:
+        self._nodes: dict[int, Node] = {}
+        self._cut: set[int] = set()
+        self._queue: deque[tuple[int, int, bytes]] = deque()
+        self._scheduled = False
+
+    def join(self, node: Node) -> None:
+        """Deliver messages to this node from now on."""
+        self._nodes[node.id] = node
+
+    def transport(self, sender: int) -> Transport:
+        """Return the transport of this member."""
+        return _LocalTransport(self, sender)
+
+    def isolate(self, *members: int) -> None:
+        """Isolate these members from all others. Without arguments, reconnect all members."""
+        self._cut = set(members)
+
+    def _post(self, sender: int, to: int, messages: Sequence[bytes]) -> None:
+        if sender in self._cut or to in self._cut:
+            return
+        self._queue.extend((sender, to, data) for data in messages)
+        if not self._scheduled:
+            self._scheduled = True
+            asyncio.get_running_loop().call_soon(self._deliver)
+
+    def _deliver(self) -> None:
+        self._scheduled = False
+        queue, self._queue = self._queue, deque()
+        for _, to, data in queue:
+            node = self._nodes.get(to)
+            if node is not None:
+                try:
+                    node.step(data)
+                except RaftError as error:
+                    _log.debug("node %d: %s", to, error)
+
+
+class _LocalTransport:
+    def __init__(self, network: LocalNetwork, sender: int) -> None:
+        self._network = network
+        self._sender = sender
+
+    def send(self, to: int, messages: Sequence[bytes]) -> None:
+        self._network._post(self._sender, to, messages)

@@ -138,3 +138,10 @@ async def shared(group: raft.Group, awaited: aio.Group, path: Path) -> None:
         connection.read(len)  # type: ignore[arg-type]
     async with aio.connect(path) as other:
         await other.propose_once("id", 1)
+
+
+class WatchedNetwork(aio.LocalNetwork):
+    """A subclass overrides `join` with the public type of its argument."""
+
+    def join(self, node: aio.Node) -> None:
+        super().join(node)
