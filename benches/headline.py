@@ -9,13 +9,13 @@ from typing import Any, NamedTuple
 import pages
 import report
 from record import Run
+from report import OURS
 from tables import medians, number
 
 PICTURE = "docs/src/plots/host.svg"
-OURS = "raftcore"
-TEXT = """This is the host beside the best other library in C and in Go, each with its fastest
-calls and any batching that its user could add, in three processes on one machine that sync every
-write ([tables and conditions](docs/src/performance.md)). {ahead} {behind}"""
+TEXT = """This is the host beside the best other library in C and in Go, in three processes on one
+machine that sync every write; each has its fastest calls, and the Go peers also get a batcher for
+writes ([conditions](docs/src/performance.md)). {ahead} {behind}"""
 # For each language: its libraries, each with a pattern for the names of its contenders.
 LIBRARIES = {
     "C": {OURS: "raftcore-c*", "libraft": "libraft*"},
@@ -40,18 +40,16 @@ class Subject(NamedTuple):
     """`min` or `max`."""
 
 
+# The title and phrase for each column of the guide's table, which defines what is measured.
+WORDS = [
+    ("One writer: latency", "with one writer"),
+    ("256 writers", "with many writers"),
+    ("256 readers, linearizable", "in reads"),
+    ("Failover after kill -9 of the leader", "in failover"),
+]
 SUBJECTS = [
-    Subject("One writer: latency", "with one writer", "ms", "one writer, 16 bytes", "p50", min),
-    Subject("256 writers", "with many writers", "writes/s", pages.SMALL_WRITES, "rate", max),
-    Subject("256 readers, linearizable", "in reads", "reads/s", "256 reads in flight", "rate", max),
-    Subject(
-        "Failover after kill -9 of the leader",
-        "in failover",
-        "s",
-        "failover under writes",
-        "failover",
-        min,
-    ),
+    Subject(title, phrase, *column[1:])
+    for (title, phrase), column in zip(WORDS, pages.HOST_COLUMNS, strict=True)
 ]
 
 
