@@ -12,7 +12,8 @@ import threading
 import time
 import weakref
 from concurrent.futures import Future
-from functools import partial
+from contextlib import suppress
+from functools import cache, partial
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any
 
@@ -72,6 +73,7 @@ class Worker:
 
     def start(self) -> None:
         """Start the thread. If it is too late for that, `submit` runs the calls itself."""
+        _register_after_executors()
         thread = _DaemonThread(self._run_queued, self._name)
         _workers[thread] = self
         try:
@@ -157,9 +159,17 @@ handlers.append(_after_exit_handlers)
 # the latest handler first, so ours is registered when the main thread returns. Python has no public
 # hook for that moment. This is the one of `ThreadPoolExecutor`, and it fails once that has passed.
 try:
-    # These hooks also run the latest first, and Ctrl-C skips the rest. So ours must be later than
-    # the one that waits for executors, which this import registers.
-    __import__("concurrent.futures.thread")
     vars(threading)["_register_atexit"](atexit.register, _stop_workers)
 except (KeyError, RuntimeError):
     atexit.register(_stop_workers)
+
+
+@cache
+def _register_after_executors() -> None:
+    """Register that hook again, after the one that waits for executors. These hooks also run the
+    latest first, and Ctrl-C skips the rest."""
+    with suppress(KeyError, RuntimeError):
+        # This import registers the executors' hook. It also creates a lock, which deadlocks
+        # executors if eventlet patches later. So it must not happen when raftcore is imported.
+        __import__("concurrent.futures.thread")
+        vars(threading)["_register_atexit"](atexit.register, _stop_workers)

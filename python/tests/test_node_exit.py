@@ -135,6 +135,14 @@ def test_no_storage_call_runs_during_an_exit_handler_after_ctrl_c(output):
     assert output(program) == "stopped\n"
 
 
+def test_importing_a_node_creates_no_lock_of_executors_that_eventlet_would_miss(output):
+    program = """
+    import sys, raftcore.aio, raftcore.threading
+    print("concurrent.futures.thread" in sys.modules)
+    """
+    assert output(program) == "False\n"
+
+
 def test_no_storage_call_runs_during_an_exit_handler(output):
     program = """
     def persist(ready):
