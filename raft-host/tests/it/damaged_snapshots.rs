@@ -4,7 +4,7 @@
 use std::io::{self, Write};
 
 use raftcore_host::engine::OperationKind;
-use raftcore_host::{Event, check_backup};
+use raftcore_host::{Event, Options, check_backup};
 use raftcore_log::Disk;
 
 use crate::engines::Engines;
@@ -65,9 +65,9 @@ fn verify_call_on_one_member_makes_another_replace_its_damaged_snapshot() {
     assert!(engines.warnings(2).contains(WARNING) && is_intact(&engines, 2));
 }
 
-#[test]
-fn frequent_verify_calls_read_a_large_snapshot_only_at_a_limited_rate() {
-    let mut engines = Engines::founded(1);
+/// Damages a large snapshot after one `verify`. Returns whether the next two calls have found that.
+fn verify_twice_after_damage(change: fn(&mut Options)) -> [bool; 2] {
+    let mut engines = Engines::founded_with(1, 1, change);
     (0..3).for_each(|_| engines.write(1, &"a".repeat(2 << 20)));
     let call = engines.operate(1, OperationKind::Snapshot);
     engines.wait(call).unwrap();
@@ -81,7 +81,18 @@ fn frequent_verify_calls_read_a_large_snapshot_only_at_a_limited_rate() {
     let disk = &engines.disks[&1];
     let name = disk.list().unwrap().into_iter().find(|name| name.ends_with(".snapshot")).unwrap();
     disk.flip_bit(&name, 1_200_000, 0);
-    assert_eq!([finds_damage(&mut engines), finds_damage(&mut engines)], [false, true]);
+    [finds_damage(&mut engines), finds_damage(&mut engines)]
+}
+
+#[test]
+fn frequent_verify_calls_read_a_large_snapshot_only_at_a_limited_rate() {
+    let with_checks = |options: &mut Options| options.verify_interval = Some(ELECTION_TIMEOUT);
+    assert_eq!(verify_twice_after_damage(with_checks), [false, true]);
+}
+
+#[test]
+fn without_automatic_checks_each_verify_reads_the_snapshot() {
+    assert_eq!(verify_twice_after_damage(|_| {}), [true, true]);
 }
 
 /// A backup writer that corrupts the end of the folder's snapshots on its first write.

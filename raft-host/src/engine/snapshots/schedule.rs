@@ -11,8 +11,8 @@ use crate::types::options::Options;
 /// The log's overhead per entry, in bytes.
 pub(crate) const ENTRY_BYTES: u64 = 32;
 
-/// The average rate at which calls of `verify` read the stored snapshot. Automatic checks can be
-/// frequent, and a large state can have a cheap digest.
+/// The average rate at which calls of `verify` read the stored snapshot, on a host with the option
+/// `verify_interval`. Its checks can be frequent, and a large state can have a cheap digest.
 const CHECKED_BYTES_PER_SECOND: u64 = 4 << 20;
 
 /// The verification state of the stored snapshot file.

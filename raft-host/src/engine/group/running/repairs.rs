@@ -64,7 +64,8 @@ impl Running {
             self.warn(context, format!("the digest of the state could not be computed: {failure}"));
         }
         // Verify the stored snapshot too, because a restart would load the state from it.
-        if self.snapshots.may_check_for_verify(context.now()) {
+        let has_automatic_checks = context.settings.options.verify_interval.is_some();
+        if !has_automatic_checks || self.snapshots.may_check_for_verify(context.now()) {
             self.check_snapshot(context);
         }
     }
