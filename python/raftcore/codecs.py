@@ -12,7 +12,7 @@ from typing import Any
 
 from ._host.typed import exact, released
 from ._host.typed.classes import Classes
-from ._host.typed.codec import IS_COMMAND, ONLY_FORM, Codec, WholeState
+from ._host.typed.codec import IS_COMMAND, ONLY_FORM, SORTS_SETS, Codec, WholeState
 from ._host.typed.compare import is_identical
 from ._host.typed.parts import path_to_cycle
 from ._host.typed.sorted_sets import Sorting
@@ -54,7 +54,7 @@ class MsgspecCodec(Codec):
 
     def encode(self, value: Any) -> Any:
         """Encode a value as built-in types that `decode` converts back to an identical value."""
-        if not IS_COMMAND.get():
+        if not SORTS_SETS.get():
             return self._raftcore_items(value)
         # If `__post_init__` derives something from a set's order, a sorted command can fail its
         # checks, or miss the form that is wanted. It then keeps its own order.

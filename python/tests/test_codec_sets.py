@@ -15,8 +15,10 @@ import attrs
 import msgspec
 import pydantic
 import pytest
+from conftest import Jobs
 from test_codec_releases import codec_class_of
 
+import raftcore as raft
 from raftcore.codecs import MsgspecCodec
 
 WORDS = frozenset(f"word {number}" for number in range(20))
@@ -123,8 +125,13 @@ def commands():
     ]
 
 
+def request(codec, command, form=None):
+    """Encode a command as `propose_once` does."""
+    return codec._encode_checked(command, True, form, True)
+
+
 def encoded(form=None):
-    return [CODEC._encode_checked(command, True, form) for command in commands()]
+    return [request(CODEC, command, form) for command in commands()]
 
 
 @pytest.mark.parametrize("form", [None, "exact", "annotated"])
@@ -146,7 +153,7 @@ def test_the_sorted_form_for_release_0_1_2_gives_the_command_back():
 
 def test_a_frozenset_as_a_key_is_readable_for_0_1_6_and_in_any_order():
     fares = Fares({frozenset([9, 10]): 1})
-    plain = CODEC._encode_checked(fares, True, "annotated")
+    plain = request(CODEC, fares, "annotated")
     assert codec_class_of("0.1.6")(Fares).decode(plain) == fares
     assert CODEC.decode(["Fares", {"by_zones": {(10, 9): 1}}]) == fares
 
@@ -154,17 +161,17 @@ def test_a_frozenset_as_a_key_is_readable_for_0_1_6_and_in_any_order():
 def test_a_serializer_that_sorts_gives_the_same_bytes_for_each_order():
     one, other = (Labels(labels=numbers) for numbers in ([0, 8], [8, 0]))
     assert list(one.labels) != list(other.labels)
-    assert CODEC._encode_checked(one, True) == CODEC._encode_checked(other, True)
+    assert request(CODEC, one) == request(CODEC, other)
 
 
 def test_a_command_that_depends_on_the_order_of_its_set_is_still_taken():
     command = Filter(set(map(int, ["408", "400"])))
     assert list(command.codes) == [408, 400]
-    assert CODEC.decode(CODEC._encode_checked(command, True)).pattern == command.pattern
+    assert CODEC.decode(request(CODEC, command)).pattern == command.pattern
 
 
 def test_such_a_command_keeps_its_exact_form():
-    assert len(CODEC._encode_checked(Rule(codes=[408, 400]), True)) == 5
+    assert len(request(CODEC, Rule(codes=[408, 400]))) == 5
 
 
 def test_such_a_command_keeps_its_shortest_form():
@@ -176,7 +183,7 @@ def test_such_a_command_keeps_its_shortest_form():
             self.order = list(self.codes)
 
     command = Listed(set(map(int, ["408", "400"])))
-    assert len(MsgspecCodec(Listed)._encode_checked(command, True, "annotated")) == 2
+    assert len(request(MsgspecCodec(Listed), command, "annotated")) == 2
 
 
 def test_a_command_that_encodes_its_own_part_is_still_taken():
@@ -193,7 +200,7 @@ def test_a_command_that_encodes_its_own_part_is_still_taken():
             self.digest = str(MsgspecCodec(Body).encode(self.body))
 
     codec, command = MsgspecCodec(Signed), Signed(Body({1, 8}))
-    assert codec.decode(codec._encode_checked(command, True)) == command
+    assert codec.decode(request(codec, command)) == command
 
 
 def test_a_refused_command_without_a_set_runs_its_validators_as_often_as_in_0_1_6():
@@ -202,7 +209,33 @@ def test_a_refused_command_without_a_set_runs_its_validators_as_often_as_in_0_1_
     class Closed(pydantic.BaseModel):
         number: Annotated[int, pydantic.AfterValidator(lambda it: runs.append(it) or 1 // 0)]
 
-    for number, kind in enumerate([codec_class_of("0.1.6"), MsgspecCodec]):
-        with pytest.raises(TypeError, match="by zero"):
-            kind(Closed)._encode_checked(Closed.model_construct(number=number), True)
+    with pytest.raises(TypeError, match="by zero"):
+        codec_class_of("0.1.6")(Closed)._encode_checked(Closed.model_construct(number=0), True)
+    with pytest.raises(TypeError, match="by zero"):
+        request(MsgspecCodec(Closed), Closed.model_construct(number=1))
     assert runs.count(1) == runs.count(0)
+
+
+def test_only_propose_once_sorts_and_the_other_calls_validate_as_often_as_in_0_1_6(tmp_path):
+    runs = []
+
+    class Tags(pydantic.BaseModel):
+        numbers: Annotated[set[int], pydantic.AfterValidator(lambda it: runs.append(it) or it)]
+
+    class Machine(Jobs, codec=MsgspecCodec(Tags)):
+        pass
+
+    def count_runs(call):
+        command = Tags(numbers=[8, 0])
+        runs.clear()
+        call(command)
+        return len(runs)
+
+    old = codec_class_of("0.1.6")(Tags)
+    old_runs = count_runs(lambda command: old._encode_checked(command, True))
+    with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}, timeout=30) as host:
+        group = host.group(Machine())
+        assert count_runs(group.propose) == count_runs(group.session().propose) == old_runs
+        one, other = Tags(numbers=[8, 0]), Tags(numbers=[0, 8])
+        assert list(one.numbers) != list(other.numbers)
+        assert group.propose_once("id", one) == group.propose_once("id", other)

@@ -94,7 +94,7 @@ impl Group {
         timeout: Timeout<'_, '_>,
     ) -> Returned {
         let (group, id) = (self.handle(timeout)?, arguments::request_id(request_id)?);
-        let data = self.caller.shared.values.encode_command(command)?;
+        let data = self.caller.shared.values.encode_request(command)?;
         let start = |callback| group.propose_once_with(&id, &data, callback);
         self.caller.call(command.py(), start, result(&self.caller))
     }

@@ -15,6 +15,8 @@ if TYPE_CHECKING:
 IS_COMMAND = ContextVar("is_command", default=False)
 #: "exact" or "annotated" if the command is too large with both forms of `MsgspecCodec`.
 ONLY_FORM = ContextVar[str | None]("only_form", default=None)
+#: Whether the command is one of `propose_once`, which compares a repetition by its bytes.
+SORTS_SETS = ContextVar("sorts_sets", default=False)
 
 
 class Codec:
@@ -39,10 +41,13 @@ class Codec:
         """
         raise NotImplementedError
 
-    def _encode_checked(self, value: object, is_command: bool, form: str | None = None) -> object:
+    def _encode_checked(
+        self, value: object, is_command: bool, form: str | None = None, sorts_sets: bool = False
+    ) -> object:
         """Encode a value. Raise TypeError if decoding the result does not give an identical
         value."""
         token, form_token = IS_COMMAND.set(is_command), ONLY_FORM.set(form)
+        sets_token = SORTS_SETS.set(sorts_sets)
         try:
             plain = self.encode(value)
             if not self._checks_itself():
@@ -59,6 +64,7 @@ class Codec:
         finally:
             IS_COMMAND.reset(token)
             ONLY_FORM.reset(form_token)
+            SORTS_SETS.reset(sets_token)
         return plain
 
     def _checks_itself(self) -> bool:

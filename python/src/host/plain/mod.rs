@@ -24,7 +24,7 @@ use raftcore_host::engine::MAX_COMMAND_BYTES;
 
 use self::format::{Codec, MARK, UNPLAIN};
 use self::read::{Forms, Reader, Value};
-use self::write::{Sharing, Writer};
+use self::write::{CodecOptions, Sharing, Writer};
 use crate::common::parking::ParkAtExit;
 
 /// The first host format version in which every member can decode all the encodings listed in
@@ -85,17 +85,31 @@ impl Values {
     /// supported built-in type ("plain") nor known to the codec. Raises `ValueError` for a value
     /// that is nested too deeply or is too long.
     pub(crate) fn encode(&self, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
-        self.encode_as(Sharing::Ignore, None, value)
+        self.encode_as(Sharing::Ignore, CodecOptions::default(), value)
     }
 
-    /// Like [`encode`](Self::encode), but sorts the items of sets, so that a command has the same
-    /// bytes when another process retries it. If the command is too large, asks the codec for its
-    /// smaller forms: see `codecs.py`.
+    /// Like [`encode`](Self::encode), but sorts the items of plain sets. If the command is too
+    /// large, asks the codec for its smaller forms: see `codecs.py`.
     pub(crate) fn encode_command(&self, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
-        let mut bytes = self.encode_as(Sharing::IgnoreAndSortSets, None, value)?;
+        self.encode_to_fit(CodecOptions::default(), value)
+    }
+
+    /// Like [`encode_command`](Self::encode_command), but the codec sorts its sets too. That is
+    /// slower, but gives the same bytes when another process retries the command.
+    pub(crate) fn encode_request(&self, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
+        self.encode_to_fit(CodecOptions { sorts_sets: true, form: None }, value)
+    }
+
+    fn encode_to_fit(
+        &self,
+        mut options: CodecOptions,
+        value: &Bound<'_, PyAny>,
+    ) -> PyResult<Vec<u8>> {
+        let mut bytes = self.encode_as(Sharing::IgnoreAndSortSets, options, value)?;
         for form in ["exact", "annotated"] {
             if bytes.len() > MAX_COMMAND_BYTES && self.has_codec() {
-                bytes = self.encode_as(Sharing::IgnoreAndSortSets, Some(form), value)?;
+                options.form = Some(form);
+                bytes = self.encode_as(Sharing::IgnoreAndSortSets, options, value)?;
             }
         }
         Ok(bytes)
@@ -104,7 +118,7 @@ impl Values {
     fn encode_as(
         &self,
         sharing: Sharing,
-        form: Option<&'static str>,
+        options: CodecOptions,
         value: &Bound<'_, PyAny>,
     ) -> PyResult<Vec<u8>> {
         let _parking = self.has_codec().then(ParkAtExit::new);
@@ -112,7 +126,7 @@ impl Values {
             Some(raw) => Ok(raw.to_vec()),
             None => {
                 let mut writer = Writer::new(sharing, self.codec(value.py()));
-                writer.form = form;
+                writer.codec_options = options;
                 writer.marked(value)
             }
         }

@@ -32,11 +32,18 @@ pub(super) enum Sharing {
     Keep,
 }
 
+/// How the codec should encode the values of a command.
+#[derive(Clone, Copy, Default)]
+pub(super) struct CodecOptions {
+    /// The only form in which the codec should write values, if it has several.
+    pub(super) form: Option<&'static str>,
+    pub(super) sorts_sets: bool,
+}
+
 pub(super) struct Writer<'py> {
     sharing: Sharing,
     codec: Codec<'py>,
-    /// The only form in which the codec should write values, if it has several.
-    pub(super) form: Option<&'static str>,
+    pub(super) codec_options: CodecOptions,
     /// After an error: the indexes and keys that lead to the failing value, innermost first.
     path: Vec<String>,
     /// Maps the address of each container written so far to its number, which back-references use.
@@ -49,7 +56,8 @@ pub(super) struct Writer<'py> {
 impl<'py> Writer<'py> {
     pub(super) fn new(sharing: Sharing, codec: Codec<'py>) -> Self {
         let (path, numbers) = (Vec::new(), HashMap::new());
-        Self { sharing, codec, form: None, path, numbers, first_copied: None }
+        let codec_options = CodecOptions::default();
+        Self { sharing, codec, codec_options, path, numbers, first_copied: None }
     }
 
     /// Encodes the prefix `MARK`, followed by the value.
@@ -202,7 +210,8 @@ impl<'py> Writer<'py> {
             )));
         };
         let is_command = self.sharing == Sharing::IgnoreAndSortSets;
-        let plain = codec.call_method1("_encode_checked", (value, is_command, self.form))?;
+        let CodecOptions { form, sorts_sets } = self.codec_options;
+        let plain = codec.call_method1("_encode_checked", (value, is_command, form, sorts_sets))?;
         let mut contents = Vec::new();
         Self::new(Sharing::IgnoreAndSortSets, None).value(&plain, &mut contents, depth)?;
         extension(TYPED, &contents, out)
