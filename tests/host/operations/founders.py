@@ -46,9 +46,14 @@ class Founders(Case):
     def test_the_list_adds_to_the_founders_and_wins_where_they_overlap(self) -> None:
         founders = "1=127.0.0.1:7101,2=localhost:7102,3=localhost:7103"
         listed = b"\xef\xbb\xbf1 = 127.0.0.1:7201,\r\n# caf\xe9, 6=old:1\r\n\r\n"
-        listed += b"4=LOCALHOST:7103 # in the place of host 3"
+        listed += b"4=LOCALHOST:7103 # in the place of host 3\n3=localhost:7104"
         self.start(founders, listed)
-        self.assertEqual((self.awaited(), self.status()["address"]), ([2, 4], "127.0.0.1:7201"))
+        self.assertEqual((self.awaited(), self.status()["address"]), ([2, 3, 4], "127.0.0.1:7201"))
+
+    def test_an_empty_host_founds_nothing_if_it_has_taken_the_address_of_a_founder(self) -> None:
+        self.start("2=localhost:7101", b"1=LOCALHOST:7101")
+        self.assertEqual(self.status()["groups"][0]["member"], 0)
+        self.must("raftcore", "ready", self.folder / "store-1", "--wait", "--timeout", 6, code=1)
 
     def test_only_a_host_with_data_starts_with_an_invalid_list(self) -> None:
         founders = "1=127.0.0.1:7101"

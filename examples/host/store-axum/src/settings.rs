@@ -16,6 +16,7 @@
 //! - The list wins where an id or an address repeats. But a restarted host announces its address
 //!   only if the list and `STORE_MEMBERS` agree on it. Otherwise it sets `address` to the empty
 //!   text. If such a host moves, or shows no address, run `raftcore members add` for it.
+//! - If another host has taken an unlisted founder's address, `first_start` is set to `Join`.
 //! - If the list is invalid, a host with an empty folder does not start. Any other that has
 //!   `STORE_LISTEN` starts, with `first_start` set to `Join`.
 
@@ -73,6 +74,13 @@ fn add_listed_hosts(options: &mut Options, path: &Path, folder: &Path) -> Result
     }
     match list {
         Ok(listed) => {
+            // A new host has taken a founder's address, so the cluster exists already.
+            let is_replaced = |(id, address): (&u64, &String)| {
+                !listed.contains_key(id) && list::has_address(&listed, address)
+            };
+            if options.members.iter().any(is_replaced) {
+                options.first_start = FirstStart::Join;
+            }
             options.members.retain(|_, address| !list::has_address(&listed, address));
             options.members.extend(listed);
         }
