@@ -168,7 +168,7 @@ except (KeyError, RuntimeError):
 def _register_after_executors() -> None:
     """Register that hook again, after the one that waits for executors. These hooks also run the
     latest first, and Ctrl-C skips the rest."""
-    with suppress(KeyError, RuntimeError):
+    with suppress(ImportError, KeyError, RuntimeError):
         # This import registers the executors' hook. It also creates a lock, which deadlocks
         # executors if eventlet patches later. So it must not happen when raftcore is imported.
         __import__("concurrent.futures.thread")

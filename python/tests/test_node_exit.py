@@ -143,6 +143,15 @@ def test_importing_a_node_creates_no_lock_of_executors_that_eventlet_would_miss(
     assert output(program) == "False\n"
 
 
+def test_a_node_starts_when_nothing_more_can_be_imported_as_after_chroot(output):
+    program = """
+    import sys, raftcore.threading
+    sys.modules["concurrent.futures.thread"] = None
+    use(start(durable()))
+    """
+    assert output(program) == "compacted True\n"
+
+
 def test_no_storage_call_runs_during_an_exit_handler(output):
     program = """
     def persist(ready):
