@@ -111,6 +111,19 @@ def test_a_database_that_a_reader_could_misread_computes_its_own_digest(tmp_path
         assert not group.read(kind._raftcore_verifies_by_default)
 
 
+def test_after_a_digest_that_never_began_the_closed_file_has_all_commits(tmp_path, monkeypatch):
+    # This reference does what a garbage collection that comes later would.
+    open_reader, readers = digests._open_reader, []
+    monkeypatch.setattr(
+        digests, "_open_reader", lambda *it: readers.append(open_reader(*it)) or readers[-1]
+    )
+    with Scripted(tmp_path / "db") as machine:
+        machine.persisted()
+        machine.persist(b"1")
+        assert machine._raftcore_freeze_digest() is not None
+    assert [path.name for path in tmp_path.iterdir()] == ["db"]
+
+
 def test_a_database_without_checks_opens_no_reader(tmp_path, monkeypatch):
     monkeypatch.setattr(digests, "_open_reader", lambda *arguments: opened.append(arguments))
     opened = []

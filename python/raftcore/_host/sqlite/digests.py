@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import sqlite3
+import weakref
 from collections.abc import Callable, Iterable
 from contextlib import AbstractContextManager, closing
 from pathlib import Path
@@ -39,6 +40,9 @@ def freeze(db: GuardedConnection) -> Callable[[], dict[str, str]]:
         with closing(reader):
             return _hash_rows(lambda query: closing(reader.execute(query)), queries)
 
+    # A closing host may drop the function without a call. Only the garbage collector frees a
+    # connection, and until then the database's `close` would leave its commits in the -wal file.
+    weakref.finalize(compute, reader.close).atexit = False
     return compute
 
 
