@@ -33,7 +33,8 @@ pub fn try_upgrade(group: &Group, trial: Box<dyn FnOnce() + Send>, callback: Cal
     group.start(OperationKind::CheckUpgrade, Box::new(on_checked));
 }
 
-/// While `wish` is set, a host without the option `verify_interval` checks the group each minute.
+/// While `wish` is set, a host without the option `verify_interval` checks the group each minute,
+/// unless it has many such groups.
 pub fn verify_by_default(group: &mut NewGroup, wish: Arc<AtomicBool>) {
     group.wish = Some(wish);
 }

@@ -10,6 +10,9 @@ use crate::types::verification::Verification;
 
 /// The interval for a group that asks for checks, on a host without the option.
 const DEFAULT_INTERVAL: Duration = Duration::from_secs(60);
+/// A host with more groups that can ask for checks grants none of them. SQLite keeps a file
+/// descriptor for each database that was checked, which could exceed the process's limit.
+const MAX_WISHES: usize = 32;
 /// The pause after a check is at least this many times as long as the host's own digest took.
 const PAUSE_FACTOR: u32 = 100;
 /// How soon a member that is not ready is looked at again.
@@ -82,6 +85,7 @@ impl Schedule {
     ) -> Option<u64> {
         while !self.is_checking && self.queue.first()?.0 <= now {
             let (_, group) = self.queue.pop_first()?;
+            let grants_wishes = self.groups.len() <= MAX_WISHES;
             let (Some(checked), Some(status)) = (self.groups.get_mut(&group), status(group)) else {
                 self.groups.remove(&group);
                 continue;
@@ -89,7 +93,7 @@ impl Schedule {
             checked.forget_departed(&status);
             if !status.is_ready {
                 self.plan(group, now + READY_POLL);
-            } else if checked.needs_check(&status) {
+            } else if checked.needs_check(&status, grants_wishes) {
                 checked.due = None;
                 checked.digest_time = Duration::ZERO;
                 self.is_checking = true;
@@ -129,8 +133,9 @@ impl Schedule {
 }
 
 impl Checked {
-    fn needs_check(&self, status: &Status) -> bool {
-        let is_wanted = self.wish.as_ref().is_none_or(|wish| wish.load(Ordering::Relaxed));
+    fn needs_check(&self, status: &Status, grants_wishes: bool) -> bool {
+        let is_granted = |wish: &Wish| grants_wishes && wish.load(Ordering::Relaxed);
+        let is_wanted = self.wish.as_ref().is_none_or(is_granted);
         let is_leader = status.leader == Some(status.host);
         let has_news = self.verified.is_none_or(|index| is_leader && status.commands != index);
         status.members.len() > 1 && (is_wanted && has_news || !self.differing.is_empty())

@@ -208,3 +208,16 @@ fn a_group_that_withdraws_its_wish_is_checked_until_its_members_are_equal() {
     it.check(&[], &[2]);
     assert_eq!((it.wait(), it.metric()), (None, 0));
 }
+
+#[test]
+fn a_host_with_many_groups_checks_them_only_with_the_option() {
+    for (option, groups, wait) in
+        [(None, 32, Some(0)), (None, 33, None), (Some(INTERVAL), 33, Some(0))]
+    {
+        let mut it = Fixture { schedule: Schedule::new(option), ..Fixture::new(3) };
+        for group in 1..=groups {
+            it.schedule.on_opened(group, Some(Arc::new(true.into())), it.now);
+        }
+        assert_eq!(it.wait(), wait, "{option:?} {groups}");
+    }
+}
