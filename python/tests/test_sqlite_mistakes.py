@@ -69,6 +69,10 @@ def test_each_statement_warns_up_to_a_limit(machine, caplog):
     assert len(caplog.messages) == 100
 
 
+def copy_as_after_a_crash(folder, copy):
+    shutil.copytree(folder, copy, ignore=shutil.ignore_patterns("*.sock", "*-shm"))
+
+
 def test_a_crash_and_a_corrected_program_do_not_judge_the_command_again(tmp_path):
     class Corrected(Scripted):
         def apply(self, command, at):
@@ -80,7 +84,41 @@ def test_a_crash_and_a_corrected_program_do_not_judge_the_command_again(tmp_path
             group.propose(NO_COMMA)
         wait_until("the commit", lambda: committed(tmp_path / "running/db", "SELECT * FROM t"))
         group.propose(sql("INSERT INTO t (note) VALUES ('after')"))
-        ignored = shutil.ignore_patterns("*.sock", "*-shm")
-        shutil.copytree(tmp_path / "running", tmp_path / "crashed", ignore=ignored)
+        copy_as_after_a_crash(tmp_path / "running", tmp_path / "crashed")
     with started(tmp_path / "crashed", Corrected) as group:
         assert query(group, "SELECT id, note FROM t") == [(1, "before"), (2, "after")]
+
+
+class Mistaken(Scripted):
+    def apply(self, command, at):
+        return super().apply(command.replace("('tea',)", "('tea')"), at)
+
+
+def acknowledge_a_row_and_crash(tmp_path):
+    with started(tmp_path / "good") as group:
+        group.propose(f"db.execute({INSERT!r}, ('tea',))")
+        copy_as_after_a_crash(tmp_path / "good", tmp_path / "bad")
+
+
+def test_rows_that_a_mistaken_program_rejects_in_its_replay_return_after_a_crash(tmp_path):
+    acknowledge_a_row_and_crash(tmp_path)
+    with started(tmp_path / "bad", Mistaken) as group:
+        assert query(group, "SELECT note FROM t") == []
+        with pytest.raises(raft.Rejected):
+            group.propose(f"db.execute({INSERT!r}, [['list']])")
+        group.barrier()
+        copy_as_after_a_crash(tmp_path / "bad", tmp_path / "corrected")
+    with started(tmp_path / "corrected") as group:
+        assert query(group, "SELECT note FROM t") == [("tea",)]
+
+
+def test_after_a_commit_those_rows_return_if_the_file_is_rebuilt(tmp_path):
+    acknowledge_a_row_and_crash(tmp_path)
+    with started(tmp_path / "bad", Mistaken) as group:
+        group.verify()
+    with started(tmp_path / "bad") as group:
+        assert query(group, "SELECT note FROM t") == []
+    for path in (tmp_path / "bad").glob("db*"):
+        path.unlink()
+    with started(tmp_path / "bad") as group:
+        assert query(group, "SELECT note FROM t") == [("tea",)]

@@ -184,7 +184,8 @@ pub trait StateMachine: Send {
     fn note_split_batch(&mut self) {}
 
     /// For language bindings: whether a replay might judge a command differently that was applied
-    /// since the last call. The host then calls `persist` at once, but at most once a second.
+    /// since the last call. The host then calls `persist` at once, but at most once a second. After
+    /// a request during a replay, it ignores all requests until the next `persist`.
     #[doc(hidden)]
     fn take_persist_request(&mut self) -> bool {
         false
