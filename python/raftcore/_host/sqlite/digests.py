@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import hashlib
 import sqlite3
-import weakref
 from collections.abc import Callable, Iterable
 from contextlib import AbstractContextManager, closing
 from pathlib import Path
@@ -34,16 +33,22 @@ def freeze(db: GuardedConnection) -> Callable[[], dict[str, str]]:
     """Return a function that another thread calls later, for what `of` would return now. Call this
     directly after a commit."""
     queries = _queries(db)
-    reader = _open_reader(db._path, queries.values())
+    return _PendingDigest(_open_reader(db._path, queries.values()), queries)
 
-    def compute() -> dict[str, str]:
-        with closing(reader):
-            return _hash_rows(lambda query: closing(reader.execute(query)), queries)
 
-    # A closing host may drop the function without a call. Only the garbage collector frees a
-    # connection, and until then the database's `close` would leave its commits in the -wal file.
-    weakref.finalize(compute, reader.close).atexit = False
-    return compute
+class _PendingDigest:
+    def __init__(self, reader: sqlite3.Connection, queries: dict[str, str]) -> None:
+        self._reader = reader
+        self._queries = queries
+
+    def __call__(self) -> dict[str, str]:
+        with closing(self._reader) as reader:
+            return _hash_rows(lambda query: closing(reader.execute(query)), self._queries)
+
+    def __del__(self) -> None:
+        # A closing host may drop this without a call. Only the garbage collector frees a
+        # connection, and until then the database's `close` would leave commits in the -wal file.
+        self._reader.close()
 
 
 class ReaderCheck:
