@@ -2,6 +2,7 @@
 //! are tested in `snapshots.rs`.
 
 use std::io::{self, Write};
+use std::time::Duration;
 
 use raftcore_host::engine::OperationKind;
 use raftcore_host::{Event, Options, check_backup};
@@ -93,6 +94,8 @@ fn frequent_verify_calls_read_a_large_snapshot_only_at_a_limited_rate() {
 #[test]
 fn without_automatic_checks_each_verify_reads_the_snapshot() {
     assert_eq!(verify_twice_after_damage(|_| {}), [true, true]);
+    let turned_off = |options: &mut Options| options.verify_interval = Some(Duration::MAX);
+    assert_eq!(verify_twice_after_damage(turned_off), [true, true]);
 }
 
 /// A backup writer that corrupts the end of the folder's snapshots on its first write.

@@ -1,6 +1,8 @@
 //! A running member's part in the operator's repairs: it reports its state, stores the command that
 //! has failed, and talks only to members that skip the same commands.
 
+use std::time::Duration;
+
 use raftcore::{Body, Index, Message};
 
 use super::Running;
@@ -64,7 +66,8 @@ impl Running {
             self.warn(context, format!("the digest of the state could not be computed: {failure}"));
         }
         // Verify the stored snapshot too, because a restart would load the state from it.
-        let has_automatic_checks = context.settings.options.verify_interval.is_some();
+        let interval = context.settings.options.verify_interval;
+        let has_automatic_checks = interval.is_some_and(|it| it < Duration::MAX);
         if !has_automatic_checks || self.snapshots.may_check_for_verify(context.now()) {
             self.check_snapshot(context);
         }
