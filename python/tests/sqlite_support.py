@@ -1,5 +1,6 @@
 """Shared by the tests of `raftcore.sqlite`."""
 
+import shutil
 import sqlite3
 from contextlib import ExitStack, closing, contextmanager
 
@@ -38,6 +39,10 @@ def query(group, statement):
 def committed(path, statement):
     with closing(sqlite3.connect(path)) as other:
         return other.execute(statement).fetchall()
+
+
+def copy_as_after_a_crash(folder, copy):
+    shutil.copytree(folder, copy, ignore=shutil.ignore_patterns("*.sock", "*-shm"))
 
 
 @contextmanager

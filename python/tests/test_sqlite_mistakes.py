@@ -1,10 +1,8 @@
 """Tests what `raftcore.sqlite` does about a program's mistake that counts as a bad value."""
 
-import shutil
-
 import pytest
 from processes import wait_until
-from sqlite_support import Scripted, committed, query, sql, started
+from sqlite_support import Scripted, committed, copy_as_after_a_crash, query, sql, started
 
 import raftcore as raft
 
@@ -69,10 +67,6 @@ def test_each_statement_warns_up_to_a_limit(machine, caplog):
     assert len(caplog.messages) == 100
 
 
-def copy_as_after_a_crash(folder, copy):
-    shutil.copytree(folder, copy, ignore=shutil.ignore_patterns("*.sock", "*-shm"))
-
-
 def test_a_crash_and_a_corrected_program_do_not_judge_the_command_again(tmp_path):
     class Corrected(Scripted):
         def apply(self, command, at):
@@ -110,6 +104,16 @@ def test_rows_that_a_mistaken_program_rejects_in_its_replay_return_after_a_crash
         copy_as_after_a_crash(tmp_path / "bad", tmp_path / "corrected")
     with started(tmp_path / "corrected") as group:
         assert query(group, "SELECT note FROM t") == [("tea",)]
+
+
+def test_after_the_next_regular_commit_a_bad_value_commits_again(tmp_path):
+    acknowledge_a_row_and_crash(tmp_path)
+    with started(tmp_path / "bad", Mistaken) as group:
+        group.verify()
+        group.propose(sql("INSERT INTO t (note) VALUES ('before')"))
+        with pytest.raises(raft.Rejected):
+            group.propose(NO_COMMA)
+        wait_until("the commit", lambda: committed(tmp_path / "bad/db", "SELECT * FROM t"))
 
 
 def test_after_a_commit_those_rows_return_if_the_file_is_rebuilt(tmp_path):

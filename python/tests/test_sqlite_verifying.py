@@ -8,7 +8,15 @@ from contextlib import ExitStack, contextmanager
 import pytest
 from conftest import Jobs, free_addresses
 from processes import wait_until
-from sqlite_support import SCHEMA, Scripted, query, sql, started, with_scripts
+from sqlite_support import (
+    SCHEMA,
+    Scripted,
+    copy_as_after_a_crash,
+    query,
+    sql,
+    started,
+    with_scripts,
+)
 
 import raftcore as raft
 from raftcore._host.digest import digest_of
@@ -215,6 +223,21 @@ def test_an_infinite_interval_turns_the_checks_off(tmp_path, endless):
         group.propose(ROWS)
         wait_until("the group to rest", lambda: group.status().is_resting)
         # A host looks for due checks twice a second.
+        assert not endless.began.wait(2)
+
+
+def test_no_default_check_commits_a_replay_that_has_met_a_bad_value(tmp_path, endless):
+    class Mistaken(Scripted):
+        def apply(self, command, at):
+            self.db.execute("SELECT ?")
+
+    with members(tmp_path / "running", verify_interval=math.inf) as opened:
+        opened[0][1].propose(ROWS)
+        opened[1][1].barrier()
+        copy_as_after_a_crash(tmp_path / "running", tmp_path / "crashed")
+    with members(tmp_path / "crashed", Mistaken) as [(_, group), _]:
+        assert query(group, "SELECT * FROM t") == []
+        wait_until("a ready member", lambda: group.status().is_ready)
         assert not endless.began.wait(2)
 
 

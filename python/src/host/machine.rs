@@ -68,6 +68,10 @@ pub(super) struct Machine {
     pub(super) verifies_by_default: Option<Arc<AtomicBool>>,
     /// Whether an SQLite database has rejected a command, and should persist because of that.
     requests_persist: Cell<bool>,
+    /// Whether it has done so in the replay, and has not persisted since. An earlier program may
+    /// have accepted that command, and without a commit a restart of that program brings it back.
+    /// So the database asks neither to persist nor for checks, which commit too.
+    is_replay_in_doubt: bool,
     /// The indexes of the commands in the next batch after which `next_deadline` runs, in order.
     proposal_ends: Vec<u64>,
     /// Whether `next_deadline` must not run at the end of the next batch.
@@ -111,6 +115,7 @@ impl Machine {
             is_sqlite,
             verifies_by_default: is_sqlite.then(Arc::default),
             requests_persist: Cell::new(false),
+            is_replay_in_doubt: false,
             proposal_ends: Vec::new(),
             is_batch_split: false,
             supported,
@@ -141,7 +146,7 @@ impl Machine {
         let Some(wish) = &self.verifies_by_default else { return };
         let answer = self.object.call_method0(py, "_raftcore_verifies_by_default");
         if let Ok(answer) = answer.and_then(|answer| answer.is_truthy(py)) {
-            wish.store(answer, Ordering::Relaxed);
+            wish.store(answer && !self.is_replay_in_doubt, Ordering::Relaxed);
         }
     }
 
@@ -322,8 +327,13 @@ impl StateMachine for Machine {
         self.is_batch_split = !self.is_sqlite;
     }
 
-    fn take_persist_request(&mut self) -> bool {
-        self.requests_persist.take()
+    fn take_persist_request(&mut self, is_replay: bool) -> bool {
+        let is_requested = self.requests_persist.take();
+        if is_requested && is_replay {
+            self.is_replay_in_doubt = true;
+            self.verifies_by_default.iter().for_each(|wish| wish.store(false, Ordering::Relaxed));
+        }
+        is_requested && !self.is_replay_in_doubt
     }
 
     fn may_prune_timers(&self) -> bool {
@@ -371,6 +381,7 @@ impl StateMachine for Machine {
     }
 
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
+        self.is_replay_in_doubt = false;
         self.call(|py, object| {
             let is_durable = object.call_method1("persist", (PyBytes::new(py, mark),))?;
             self.ask_verification(py);

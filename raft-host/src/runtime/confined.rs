@@ -142,8 +142,8 @@ impl StateMachine for Confined<Box<dyn StateMachine>> {
         self.get_mut().note_split_batch();
     }
 
-    fn take_persist_request(&mut self) -> bool {
-        self.get_mut().take_persist_request()
+    fn take_persist_request(&mut self, is_replay: bool) -> bool {
+        self.get_mut().take_persist_request(is_replay)
     }
 
     fn may_prune_timers(&self) -> bool {

@@ -184,10 +184,11 @@ pub trait StateMachine: Send {
     fn note_split_batch(&mut self) {}
 
     /// For language bindings: whether a replay might judge a command differently that was applied
-    /// since the last call. The host then calls `persist` at once, but at most once a second. After
-    /// a request during a replay, it ignores all requests until the next `persist`.
+    /// since the last call. The host then calls `persist` at once, but at most once a second.
+    /// `is_replay` tells whether some of those commands were in the log before the host started.
     #[doc(hidden)]
-    fn take_persist_request(&mut self) -> bool {
+    fn take_persist_request(&mut self, is_replay: bool) -> bool {
+        let _ = is_replay;
         false
     }
 

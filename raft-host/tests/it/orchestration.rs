@@ -212,22 +212,3 @@ fn a_requested_persist_comes_at_once_but_at_most_once_a_second() {
     assert_eq!(delay(1), (Duration::ZERO, 1));
     assert_eq!(delay(5), (Duration::from_secs(1), 1));
 }
-
-#[test]
-fn after_a_request_in_the_replay_requests_are_ignored_until_the_next_persist() {
-    let mut engines = Engines::founded(1);
-    (0..2).for_each(|_| engines.write(1, "persist"));
-    engines.stop(1);
-    engines.start(1);
-    let controls = Arc::clone(&engines.controls[&1]);
-    let request = |engines: &mut Engines| {
-        engines.run(5 * ELECTION_TIMEOUT);
-        engines.write(1, "persist");
-        engines.run(Duration::from_secs(2));
-        controls.stored().unwrap().split(' ').count()
-    };
-    assert_eq!(request(&mut engines), 1);
-    let call = engines.operate(1, OperationKind::Verify);
-    engines.wait(call).unwrap();
-    assert_eq!(request(&mut engines), 4);
-}

@@ -146,7 +146,7 @@ impl StateMachine for Probe {
         Some(Box::new(move |out| out.write_all(commands.as_bytes()).map(|()| gate.pass())))
     }
 
-    fn take_persist_request(&mut self) -> bool {
+    fn take_persist_request(&mut self, _is_replay: bool) -> bool {
         std::mem::take(&mut self.requests_persist)
     }
 

@@ -32,6 +32,8 @@ pub(crate) struct Application {
     /// Entries up to this index were committed before the host started. Their requests for a state
     /// digest are ignored, because no `verify` call is waiting for the digest.
     pub(crate) last_old: Index,
+    /// Whether the first entry was in the log before the host started.
+    pub(crate) is_replay: bool,
     /// The numbers of the commands that an operator has skipped. These commands are not passed to
     /// the state machine.
     pub(crate) skipped: Vec<u64>,
@@ -65,6 +67,7 @@ impl Application {
             batches,
             after,
             last_old: Index::ZERO,
+            is_replay: false,
             skipped: Vec::new(),
             notes: None,
             machine_version: state.machine_version,
@@ -122,7 +125,7 @@ impl Application {
             }
             self.failure = Some((entry, failure));
         }
-        self.requests_persist = machine.program.take_persist_request();
+        self.requests_persist = machine.program.take_persist_request(self.is_replay);
         self.batches = batches;
         self.notes.take().into_iter().for_each(|notes| notes.end(self.has_failed()));
     }

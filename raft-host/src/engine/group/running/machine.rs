@@ -32,10 +32,6 @@ pub(super) struct MachineWork {
     /// The time of the latest `persist` that the state machine has requested. It may be in the
     /// future.
     requested_persist: Option<Duration>,
-    /// The end of the log at startup. An earlier program may have acknowledged these entries.
-    replay_end: Index,
-    /// Whether the state machine has requested a `persist` for one of those, and got none since.
-    is_replay_in_doubt: bool,
     /// Whether `persist` has reported that the state machine is not durable.
     is_volatile: bool,
     /// Whether the group is being closed. If so, the state machine gets one last `persist` call,
@@ -45,6 +41,8 @@ pub(super) struct MachineWork {
     /// compute a digest of its state. Entries up to this index date from before the restart, so no
     /// call waits for their digests. No digest is computed when they are replayed.
     last_old: Index,
+    /// The end of the log at startup. An earlier program may have acknowledged these entries.
+    replay_end: Index,
     pub(super) replaying: Option<Box<Replaying>>,
     /// Whether the persisted mark is outdated. The mark is host metadata, including the member id,
     /// that the state machine persists with its state. A host that rejoins the group gets a new
@@ -64,14 +62,7 @@ impl MachineWork {
         Ok(Self { last_old: commit, replay_end, replaying, ..Self::default() })
     }
 
-    /// The state machine has requested a `persist` while it applied the entries after `after`.
-    fn on_persist_request(&mut self, after: Index, now: Duration) {
-        // A faulty program may have rejected commands that the last one had accepted. As long as
-        // nothing is persisted, a restart with the corrected program brings them back.
-        self.is_replay_in_doubt |= after < self.replay_end;
-        if self.is_replay_in_doubt {
-            return;
-        }
+    fn on_persist_request(&mut self, now: Duration) {
         let at = match self.requested_persist {
             Some(planned) if planned > now => planned,
             Some(last) => now.max(last + REQUESTED_PERSIST_PAUSE),
@@ -159,6 +150,7 @@ impl Running {
         let done = skipped.partition_point(|command| *command <= self.applied.state.commands);
         application.skipped = skipped[done..].to_vec();
         application.last_old = self.work.last_old;
+        application.is_replay = after < self.work.replay_end;
         application.notes = notes;
         Some(Task::Apply(application))
     }
@@ -191,15 +183,14 @@ impl Running {
                 is_durable.map_or(Ok(()), |is_durable| self.on_persisted(is_durable))?;
             }
             Output::Applied(application) => {
-                let (after, requests_persist) =
-                    (self.applied_index(), application.requests_persist);
+                let requests_persist = application.requests_persist;
                 self.on_applied(*application, context)?;
                 let interval = context.settings.options.persist_interval;
                 if let Some(interval) = interval.filter(|_| !self.work.is_volatile) {
                     self.work.persist_at.get_or_insert(context.now().saturating_add(interval));
                 }
                 if requests_persist {
-                    self.work.on_persist_request(after, context.now());
+                    self.work.on_persist_request(context.now());
                 }
             }
             Output::Persisted { is_durable } => self.on_persisted(is_durable)?,
@@ -228,7 +219,6 @@ impl Running {
 
     fn on_persisted(&mut self, is_durable: bool) -> Result<(), Failure> {
         self.work.persist_at = None;
-        self.work.is_replay_in_doubt = false;
         self.work.is_volatile = !is_durable;
         // Store the Raft configuration, so that a restart need not search the log for it. Skip this
         // if a newer configuration is already stored.
