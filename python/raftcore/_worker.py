@@ -7,13 +7,14 @@ keep the program running. It also keeps the process from ending while a call han
 from __future__ import annotations
 
 import atexit
+import itertools
 import re
 import threading
 import time
 import weakref
 from concurrent.futures import Future
 from contextlib import suppress
-from functools import cache, partial
+from functools import partial
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any
 
@@ -28,6 +29,7 @@ _EXIT_SECONDS = 5.0
 
 _workers: weakref.WeakKeyDictionary[threading.Thread, Worker] = weakref.WeakKeyDictionary()
 _stopped_at_exit: list[threading.Thread] = []
+_start_numbers = itertools.count()
 
 
 class WorkerStoppedError(StoppedError):
@@ -73,7 +75,8 @@ class Worker:
 
     def start(self) -> None:
         """Start the thread. If it is too late for that, `submit` runs the calls itself."""
-        _register_after_executors()
+        if next(_start_numbers) == 0:
+            _register_after_executors()
         thread = _DaemonThread(self._run_queued, self._name)
         _workers[thread] = self
         try:
@@ -164,7 +167,6 @@ except (KeyError, RuntimeError):
     atexit.register(_stop_workers)
 
 
-@cache
 def _register_after_executors() -> None:
     """Register that hook again, after the one that waits for executors. These hooks also run the
     latest first, and Ctrl-C skips the rest."""
