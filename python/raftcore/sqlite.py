@@ -143,8 +143,12 @@ class Database(StateMachine):
         compute, codec = digests.freeze(self._raftcore_db), self._raftcore_codec
         return lambda: encoded(compute(), codec)
 
+    def _raftcore_has_own_digest_or_commit(self) -> bool:
+        """Whether the program's code may rely on `persist` and then `state_digest` being called."""
+        return any(overrides(self, name, Database) for name in ("state_digest", "persist"))
+
     def _raftcore_can_freeze_digest(self) -> bool:
-        if any(overrides(self, name, Database) for name in ("state_digest", "persist")):
+        if self._raftcore_has_own_digest_or_commit():
             return False
         return self._raftcore_reader_check.passes(self._raftcore_db)
 

@@ -106,10 +106,33 @@ def test_rows_that_a_mistaken_program_rejects_in_its_replay_return_after_a_crash
         assert query(group, "SELECT note FROM t") == [("tea",)]
 
 
+def test_those_rows_also_return_after_a_verify(tmp_path):
+    acknowledge_a_row_and_crash(tmp_path)
+    with started(tmp_path / "bad", Mistaken) as group:
+        assert group.verify().silent == ()
+        copy_as_after_a_crash(tmp_path / "bad", tmp_path / "corrected")
+    with started(tmp_path / "corrected") as group:
+        assert query(group, "SELECT note FROM t") == [("tea",)]
+
+
+def test_a_programs_own_digest_still_follows_a_commit(tmp_path):
+    class OwnDigest(Mistaken):
+        def state_digest(self):
+            digested.extend(committed(tmp_path / "bad/db", "SELECT note FROM t"))
+            return digested
+
+    digested = []
+    acknowledge_a_row_and_crash(tmp_path)
+    with started(tmp_path / "bad", OwnDigest) as group:
+        group.propose(sql("INSERT INTO t (note) VALUES ('after')"))
+        group.verify()
+    assert digested == [("after",)]
+
+
 def test_after_the_next_regular_commit_a_bad_value_commits_again(tmp_path):
     acknowledge_a_row_and_crash(tmp_path)
     with started(tmp_path / "bad", Mistaken) as group:
-        group.verify()
+        group.snapshot()
         group.propose(sql("INSERT INTO t (note) VALUES ('before')"))
         with pytest.raises(raft.Rejected):
             group.propose(NO_COMMA)

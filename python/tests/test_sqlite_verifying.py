@@ -11,6 +11,7 @@ from processes import wait_until
 from sqlite_support import (
     SCHEMA,
     Scripted,
+    committed,
     copy_as_after_a_crash,
     query,
     sql,
@@ -226,7 +227,7 @@ def test_an_infinite_interval_turns_the_checks_off(tmp_path, endless):
         assert not endless.began.wait(2)
 
 
-def test_no_default_check_commits_a_replay_that_has_met_a_bad_value(tmp_path, endless):
+def test_no_default_check_delays_a_member_whose_replay_has_met_a_bad_value(tmp_path, endless):
     class Mistaken(Scripted):
         def apply(self, command, at):
             self.db.execute("SELECT ?")
@@ -239,6 +240,23 @@ def test_no_default_check_commits_a_replay_that_has_met_a_bad_value(tmp_path, en
         assert query(group, "SELECT * FROM t") == []
         wait_until("a ready member", lambda: group.status().is_ready)
         assert not endless.began.wait(2)
+
+
+@pytest.mark.parametrize("kind", FOR_READERS.values(), ids=FOR_READERS)
+def test_a_digest_without_a_commit_equals_that_of_a_member_that_commits(tmp_path, kind):
+    with members(tmp_path / "both", kind, verify_interval=math.inf) as [(_, group), (_, other)]:
+        with pytest.raises(raft.Rejected):
+            group.propose("db.execute('SELECT ?')")
+        other.barrier()
+    # Only this member replays the bad value.
+    for path in (tmp_path / "both").glob("db-1*"):
+        path.unlink()
+    with members(tmp_path / "both", kind, verify_interval=math.inf) as [(_, group), _]:
+        group.propose(ROWS)
+        result = group.verify()
+        assert (result.differing, result.silent) == ((), ())
+        assert committed(tmp_path / "both/db-2", "SELECT * FROM t WHERE n = 1")
+        assert not committed(tmp_path / "both/db-1", "SELECT * FROM t WHERE n = 1")
 
 
 @pytest.mark.parametrize("interval", [0, -1, -math.inf, math.nan, "60"])

@@ -70,7 +70,8 @@ pub(super) struct Machine {
     requests_persist: Cell<bool>,
     /// Whether it has done so in the replay, and has not persisted since. An earlier program may
     /// have accepted that command, and without a commit a restart of that program brings it back.
-    /// So the database asks neither to persist nor for checks, which commit too.
+    /// So the database commits neither early nor for a digest. Commands then wait for a digest, so
+    /// it does not ask for checks.
     is_replay_in_doubt: bool,
     /// The indexes of the commands in the next batch after which `next_deadline` runs, in order.
     proposal_ends: Vec<u64>,
@@ -451,6 +452,16 @@ impl StateMachine for Machine {
             });
             out.write_all(&digest??)
         }))
+    }
+
+    fn persists_before_digest(&self) -> bool {
+        if !self.is_replay_in_doubt {
+            return true;
+        }
+        let needs_commit = call_back(|py| {
+            self.object.call_method0(py, "_raftcore_has_own_digest_or_commit")?.is_truthy(py)
+        });
+        !matches!(needs_commit, Ok(Ok(false)))
     }
 
     fn set_format_version(&mut self, version: u32) {

@@ -130,6 +130,10 @@ impl StateMachine for Confined<Box<dyn StateMachine>> {
         self.get().freeze_digest()
     }
 
+    fn persists_before_digest(&self) -> bool {
+        self.get().persists_before_digest()
+    }
+
     fn set_format_version(&mut self, version: u32) {
         self.get_mut().set_format_version(version);
     }

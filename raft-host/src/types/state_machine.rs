@@ -162,6 +162,13 @@ pub trait StateMachine: Send {
         None
     }
 
+    /// For language bindings: whether the host calls `persist` before a digest. If not, it calls
+    /// `state_digest`, and never `freeze_digest`.
+    #[doc(hidden)]
+    fn persists_before_digest(&self) -> bool {
+        true
+    }
+
     /// For language bindings: the host calls this to tell the state machine the group's active data
     /// format version. Assume version 1 until the first call. Every member can decode data in the
     /// active version. So after this call, `save`, `freeze` and command results may use that

@@ -67,6 +67,7 @@ pub(crate) enum Task {
     /// Computes a digest of the state, after first calling `persist`. The order matters for a state
     /// machine that keeps its state in a database. The digest may be computed from the output of
     /// `save`. That method may need the open transaction to be committed, and `persist` commits it.
+    /// A language binding can waive that call with `persists_before_digest`.
     Digest {
         mark: Vec<u8>,
         order: Order,
@@ -96,7 +97,8 @@ pub(crate) enum Output {
     },
     Saved(Saved),
     Digested {
-        is_durable: bool,
+        /// The result of `persist`, if that was called.
+        is_durable: Option<bool>,
         digest: Box<Digested>,
     },
     /// The state was persisted, and another job must compute the digest from `copy`.
@@ -276,8 +278,11 @@ impl Machine {
                 });
             }
             Task::Digest { mark, order } => {
-                let is_durable = self.persist(&mark)?;
-                if let Some(copy) = self.program.frozen_digest() {
+                let persists = self.program.persists_before_digest();
+                let is_durable = persists.then(|| self.persist(&mark)).transpose()?;
+                if let Some(is_durable) = is_durable
+                    && let Some(copy) = self.program.frozen_digest()
+                {
                     return Ok(Output::FrozenForDigest { is_durable, order, copy });
                 }
                 let digest = digest::of_machine(&order, &**self.program);

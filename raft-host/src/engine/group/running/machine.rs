@@ -199,7 +199,7 @@ impl Running {
                 self.save(copy, context);
             }
             Output::Digested { is_durable, digest } => {
-                self.on_persisted(is_durable)?;
+                is_durable.map_or(Ok(()), |is_durable| self.on_persisted(is_durable))?;
                 self.on_digested(&digest, context);
             }
             Output::FrozenForDigest { is_durable, order, copy } => {
