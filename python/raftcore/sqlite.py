@@ -143,6 +143,13 @@ class Database(StateMachine):
         compute, codec = digests.freeze(self._raftcore_db), self._raftcore_codec
         return lambda: encoded(compute(), codec)
 
+    def _raftcore_flush_for_digest(self) -> bool:
+        """Prepare `state_digest` without a commit. Return False if only `persist` can."""
+        if self._raftcore_has_own_digest_or_commit():
+            return False
+        self._raftcore_db._flush()
+        return True
+
     def _raftcore_has_own_digest_or_commit(self) -> bool:
         """Whether the program's code may rely on `persist` and then `state_digest` being called."""
         return any(overrides(self, name, Database) for name in ("state_digest", "persist"))

@@ -132,6 +132,7 @@ def test_a_programs_own_digest_still_follows_a_commit(tmp_path):
 def test_after_the_next_regular_commit_a_bad_value_commits_again(tmp_path):
     acknowledge_a_row_and_crash(tmp_path)
     with started(tmp_path / "bad", Mistaken) as group:
+        group.barrier()
         group.snapshot()
         group.propose(sql("INSERT INTO t (note) VALUES ('before')"))
         with pytest.raises(raft.Rejected):

@@ -8,16 +8,7 @@ from contextlib import ExitStack, contextmanager
 import pytest
 from conftest import Jobs, free_addresses
 from processes import wait_until
-from sqlite_support import (
-    SCHEMA,
-    Scripted,
-    committed,
-    copy_as_after_a_crash,
-    query,
-    sql,
-    started,
-    with_scripts,
-)
+from sqlite_support import SCHEMA, Scripted, committed, query, sql, started, with_scripts
 
 import raftcore as raft
 from raftcore._host.digest import digest_of
@@ -227,23 +218,23 @@ def test_an_infinite_interval_turns_the_checks_off(tmp_path, endless):
         assert not endless.began.wait(2)
 
 
-def test_no_default_check_delays_a_member_whose_replay_has_met_a_bad_value(tmp_path, endless):
-    class Mistaken(Scripted):
-        def apply(self, command, at):
-            self.db.execute("SELECT ?")
+def test_members_that_all_replay_a_bad_value_are_checked_without_a_commit(tmp_path, caplog):
+    with members(tmp_path / "running", verify_interval=math.inf) as [(_, group), (_, other)]:
+        with pytest.raises(raft.Rejected):
+            group.propose("db.execute('SELECT ?')")
+        group.propose(MISTAKE)
+        other.barrier()
+    for path in (tmp_path / "running").glob("db-*"):
+        path.unlink()
+    with members(tmp_path / "running"):
+        wait_until("the warning", lambda: DIFFER in caplog.text)
+        for id in (1, 2):
+            assert not committed(tmp_path / f"running/db-{id}", "SELECT * FROM t")
 
-    with members(tmp_path / "running", verify_interval=math.inf) as opened:
-        opened[0][1].propose(ROWS)
-        opened[1][1].barrier()
-        copy_as_after_a_crash(tmp_path / "running", tmp_path / "crashed")
-    with members(tmp_path / "crashed", Mistaken) as [(_, group), _]:
-        assert query(group, "SELECT * FROM t") == []
-        wait_until("a ready member", lambda: group.status().is_ready)
-        assert not endless.began.wait(2)
 
-
-@pytest.mark.parametrize("kind", FOR_READERS.values(), ids=FOR_READERS)
-def test_a_digest_without_a_commit_equals_that_of_a_member_that_commits(tmp_path, kind):
+@pytest.mark.parametrize("table", ["TABLE u", *(f"VIRTUAL TABLE u USING fts{n}" for n in "345")])
+def test_a_digest_without_a_commit_equals_that_of_a_member_that_commits(tmp_path, table):
+    kind = with_scripts(f"{SCHEMA}\nCREATE {table} (a);")
     with members(tmp_path / "both", kind, verify_interval=math.inf) as [(_, group), (_, other)]:
         with pytest.raises(raft.Rejected):
             group.propose("db.execute('SELECT ?')")
@@ -252,11 +243,11 @@ def test_a_digest_without_a_commit_equals_that_of_a_member_that_commits(tmp_path
     for path in (tmp_path / "both").glob("db-1*"):
         path.unlink()
     with members(tmp_path / "both", kind, verify_interval=math.inf) as [(_, group), _]:
-        group.propose(ROWS)
+        group.propose(sql("INSERT INTO u VALUES ('green tea')"))
         result = group.verify()
         assert (result.differing, result.silent) == ((), ())
-        assert committed(tmp_path / "both/db-2", "SELECT * FROM t WHERE n = 1")
-        assert not committed(tmp_path / "both/db-1", "SELECT * FROM t WHERE n = 1")
+        assert committed(tmp_path / "both/db-2", "SELECT * FROM u")
+        assert not committed(tmp_path / "both/db-1", "SELECT * FROM u")
 
 
 @pytest.mark.parametrize("interval", [0, -1, -math.inf, math.nan, "60"])

@@ -70,8 +70,7 @@ pub(super) struct Machine {
     requests_persist: Cell<bool>,
     /// Whether it has done so in the replay, and has not persisted since. An earlier program may
     /// have accepted that command, and without a commit a restart of that program brings it back.
-    /// So the database commits neither early nor for a digest. Commands then wait for a digest, so
-    /// it does not ask for checks.
+    /// So the database commits neither early nor for a digest.
     is_replay_in_doubt: bool,
     /// The indexes of the commands in the next batch after which `next_deadline` runs, in order.
     proposal_ends: Vec<u64>,
@@ -147,7 +146,7 @@ impl Machine {
         let Some(wish) = &self.verifies_by_default else { return };
         let answer = self.object.call_method0(py, "_raftcore_verifies_by_default");
         if let Ok(answer) = answer.and_then(|answer| answer.is_truthy(py)) {
-            wish.store(answer && !self.is_replay_in_doubt, Ordering::Relaxed);
+            wish.store(answer, Ordering::Relaxed);
         }
     }
 
@@ -330,10 +329,7 @@ impl StateMachine for Machine {
 
     fn take_persist_request(&mut self, is_replay: bool) -> bool {
         let is_requested = self.requests_persist.take();
-        if is_requested && is_replay {
-            self.is_replay_in_doubt = true;
-            self.verifies_by_default.iter().for_each(|wish| wish.store(false, Ordering::Relaxed));
-        }
+        self.is_replay_in_doubt |= is_requested && is_replay;
         is_requested && !self.is_replay_in_doubt
     }
 
@@ -454,14 +450,13 @@ impl StateMachine for Machine {
         }))
     }
 
-    fn persists_before_digest(&self) -> bool {
+    fn flush_for_digest(&mut self) -> io::Result<bool> {
         if !self.is_replay_in_doubt {
-            return true;
+            return Ok(false);
         }
-        let needs_commit = call_back(|py| {
-            self.object.call_method0(py, "_raftcore_has_own_digest_or_commit")?.is_truthy(py)
-        });
-        !matches!(needs_commit, Ok(Ok(false)))
+        // Commands wait for this digest, so one check after the replay must do.
+        self.verifies_by_default.iter().for_each(|wish| wish.store(false, Ordering::Relaxed));
+        self.call(|_, object| object.call_method0("_raftcore_flush_for_digest")?.is_truthy())
     }
 
     fn set_format_version(&mut self, version: u32) {

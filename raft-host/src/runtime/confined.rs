@@ -130,8 +130,8 @@ impl StateMachine for Confined<Box<dyn StateMachine>> {
         self.get().freeze_digest()
     }
 
-    fn persists_before_digest(&self) -> bool {
-        self.get().persists_before_digest()
+    fn flush_for_digest(&mut self) -> io::Result<bool> {
+        self.get_mut().flush_for_digest()
     }
 
     fn set_format_version(&mut self, version: u32) {

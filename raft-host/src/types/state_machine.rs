@@ -162,11 +162,11 @@ pub trait StateMachine: Send {
         None
     }
 
-    /// For language bindings: whether the host calls `persist` before a digest. If not, it calls
-    /// `state_digest`, and never `freeze_digest`.
+    /// For language bindings: makes the state ready for `state_digest` without a `persist`, and
+    /// returns whether it has done so. If not, the host calls `persist`. An error stops the member.
     #[doc(hidden)]
-    fn persists_before_digest(&self) -> bool {
-        true
+    fn flush_for_digest(&mut self) -> io::Result<bool> {
+        Ok(false)
     }
 
     /// For language bindings: the host calls this to tell the state machine the group's active data

@@ -190,6 +190,11 @@ class GuardedConnection(CursorOwner):
         self._run("PRAGMA query_only = OFF", "COMMIT")
         self._begin(has_foreign_keys=has_foreign_keys)
 
+    def _flush(self) -> None:
+        """Make full-text tables write the terms that they keep in memory until a savepoint."""
+        with self._change(0):
+            pass
+
     def _abandon(self) -> None:
         """Undo all since the last commit. Nothing more can be written until `_begin`."""
         if self.in_transaction:

@@ -67,7 +67,7 @@ pub(crate) enum Task {
     /// Computes a digest of the state, after first calling `persist`. The order matters for a state
     /// machine that keeps its state in a database. The digest may be computed from the output of
     /// `save`. That method may need the open transaction to be committed, and `persist` commits it.
-    /// A language binding can waive that call with `persists_before_digest`.
+    /// A language binding can replace that call with `flush_for_digest`.
     Digest {
         mark: Vec<u8>,
         order: Order,
@@ -278,8 +278,9 @@ impl Machine {
                 });
             }
             Task::Digest { mark, order } => {
-                let persists = self.program.persists_before_digest();
-                let is_durable = persists.then(|| self.persist(&mark)).transpose()?;
+                let flushed = self.program.flush_for_digest();
+                let is_flushed = flushed.map_err(|it| Failure::MachineFailed(it.to_string()))?;
+                let is_durable = if is_flushed { None } else { Some(self.persist(&mark)?) };
                 if let Some(is_durable) = is_durable
                     && let Some(copy) = self.program.frozen_digest()
                 {
