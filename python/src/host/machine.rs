@@ -4,7 +4,7 @@
 
 use std::cell::Cell;
 use std::io::{self, Read, Write};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -65,7 +65,7 @@ pub(super) struct Machine {
     has_timers: bool,
     is_sqlite: bool,
     /// For an SQLite database: whether it asks for checks on a host without `verify_interval`.
-    pub(super) verifies_by_default: Option<Arc<AtomicBool>>,
+    pub(super) verifies_by_default: Option<Arc<binding::Wish>>,
     /// Whether an SQLite database has rejected a command, and should persist because of that.
     requests_persist: Cell<bool>,
     /// Whether it has done so in the replay, and has not persisted since. An earlier program may
@@ -146,7 +146,15 @@ impl Machine {
         let Some(wish) = &self.verifies_by_default else { return };
         let answer = self.object.call_method0(py, "_raftcore_verifies_by_default");
         if let Ok(answer) = answer.and_then(|answer| answer.is_truthy(py)) {
-            wish.store(answer, Ordering::Relaxed);
+            wish.is_set.store(answer, Ordering::Relaxed);
+        }
+    }
+
+    fn set_replay_in_doubt(&mut self, is_in_doubt: bool) {
+        self.is_replay_in_doubt = is_in_doubt;
+        // Commands wait for a digest without a commit, so ask for no periodic checks.
+        if let Some(wish) = &self.verifies_by_default {
+            wish.is_once.store(is_in_doubt, Ordering::Relaxed);
         }
     }
 
@@ -329,7 +337,9 @@ impl StateMachine for Machine {
 
     fn take_persist_request(&mut self, is_replay: bool) -> bool {
         let is_requested = self.requests_persist.take();
-        self.is_replay_in_doubt |= is_requested && is_replay;
+        if is_requested && is_replay {
+            self.set_replay_in_doubt(true);
+        }
         is_requested && !self.is_replay_in_doubt
     }
 
@@ -378,7 +388,7 @@ impl StateMachine for Machine {
     }
 
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
-        self.is_replay_in_doubt = false;
+        self.set_replay_in_doubt(false);
         self.call(|py, object| {
             let is_durable = object.call_method1("persist", (PyBytes::new(py, mark),))?;
             self.ask_verification(py);
@@ -454,8 +464,6 @@ impl StateMachine for Machine {
         if !self.is_replay_in_doubt {
             return Ok(false);
         }
-        // Commands wait for this digest, so one check after the replay must do.
-        self.verifies_by_default.iter().for_each(|wish| wish.store(false, Ordering::Relaxed));
         self.call(|_, object| object.call_method0("_raftcore_flush_for_digest")?.is_truthy())
     }
 

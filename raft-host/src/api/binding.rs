@@ -1,7 +1,6 @@
 //! Extra functions for the language bindings. They are not part of the public API.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 
 use crate::api::group::Group;
 use crate::api::opening::NewGroup;
@@ -11,6 +10,7 @@ use crate::runtime::calls::Callback;
 pub use crate::runtime::calls::number_of;
 use crate::runtime::pending::Pending;
 pub use crate::runtime::stack::{raise_stack_size, thread_for_program};
+pub use crate::runtime::verifier::schedule::Wish;
 use crate::types::options::Options;
 
 /// Reports that the application's leader-only task has failed in `term`. The host issues a warning
@@ -35,7 +35,7 @@ pub fn try_upgrade(group: &Group, trial: Box<dyn FnOnce() + Send>, callback: Cal
 
 /// While `wish` is set, a host without the option `verify_interval` checks the group each minute,
 /// unless it has many such groups.
-pub fn verify_by_default(group: &mut NewGroup, wish: Arc<AtomicBool>) {
+pub fn verify_by_default(group: &mut NewGroup, wish: Arc<Wish>) {
     group.wish = Some(wish);
 }
 

@@ -23,7 +23,7 @@ pub struct NewGroup {
     id: u64,
     machine: Box<dyn StateMachine>,
     members: Option<BTreeMap<u64, String>>,
-    pub(super) wish: Option<Wish>,
+    pub(super) wish: Option<Arc<Wish>>,
 }
 
 impl NewGroup {

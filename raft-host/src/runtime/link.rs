@@ -269,7 +269,12 @@ impl Link {
     /// Called when a group is opened. All handles from one opening of a group share an
     /// `is_outdated` flag. This function stores the new flag. If the group was opened before, it
     /// also sets the previous flag, which invalidates the old handles.
-    pub(crate) fn on_opened(&self, group: u64, is_outdated: Arc<AtomicBool>, wish: Option<Wish>) {
+    pub(crate) fn on_opened(
+        &self,
+        group: u64,
+        is_outdated: Arc<AtomicBool>,
+        wish: Option<Arc<Wish>>,
+    ) {
         if let Some(earlier) = lock(&self.handles).insert(group, is_outdated) {
             earlier.store(true, Ordering::Relaxed);
         }

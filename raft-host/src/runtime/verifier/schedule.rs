@@ -20,8 +20,14 @@ const READY_POLL: Duration = Duration::from_millis(400);
 /// A difference that names no further host causes another warning after this time.
 const REPEAT_WARNING_AFTER: Duration = Duration::from_secs(600);
 
-/// Whether a group asks for checks on a host without the option. A language binding sets it.
-pub(crate) type Wish = Arc<AtomicBool>;
+/// The checks that a group asks for on a host without the option. A language binding sets it.
+#[derive(Debug, Default)]
+pub struct Wish {
+    /// Whether the group asks for checks.
+    pub is_set: AtomicBool,
+    /// Whether it asks only for the check after its start, and for no periodic ones.
+    pub is_once: AtomicBool,
+}
 
 #[derive(Default)]
 pub(crate) struct Schedule {
@@ -37,7 +43,7 @@ pub(crate) struct Schedule {
 #[derive(Default)]
 struct Checked {
     /// `None` if the host has the option.
-    wish: Option<Wish>,
+    wish: Option<Arc<Wish>>,
     /// When the group is looked at next. `None` during its check.
     due: Option<Duration>,
     /// The number of commands at the last check. `None` before the first check, and if the last one
@@ -55,7 +61,7 @@ impl Schedule {
         Self { option, ..Self::default() }
     }
 
-    pub(crate) fn on_opened(&mut self, group: u64, wish: Option<Wish>, now: Duration) {
+    pub(crate) fn on_opened(&mut self, group: u64, wish: Option<Arc<Wish>>, now: Duration) {
         if let Some(due) = self.groups.remove(&group).and_then(|earlier| earlier.due) {
             self.queue.remove(&(due, group));
         }
@@ -134,10 +140,11 @@ impl Schedule {
 
 impl Checked {
     fn needs_check(&self, status: &Status, grants_wishes: bool) -> bool {
-        let is_granted = |wish: &Wish| grants_wishes && wish.load(Ordering::Relaxed);
-        let is_wanted = self.wish.as_ref().is_none_or(is_granted);
-        let is_leader = status.leader == Some(status.host);
-        let has_news = self.verified.is_none_or(|index| is_leader && status.commands != index);
+        let wish = self.wish.as_deref();
+        let is_wanted = wish.is_none_or(|it| grants_wishes && it.is_set.load(Ordering::Relaxed));
+        let is_once = wish.is_some_and(|it| it.is_once.load(Ordering::Relaxed));
+        let repeats = status.leader == Some(status.host) && !is_once;
+        let has_news = self.verified.is_none_or(|index| repeats && status.commands != index);
         status.members.len() > 1 && (is_wanted && has_news || !self.differing.is_empty())
     }
 

@@ -1,10 +1,10 @@
 //! Tests the schedule of the automatic checks, in virtual time.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::schedule::Schedule;
+use super::schedule::{Schedule, Wish};
 use crate::types::status::{MemberStatus, Status};
 use crate::types::verification::Verification;
 
@@ -181,6 +181,10 @@ fn a_group_that_is_opened_again_during_its_check_gets_a_new_one() {
     assert_eq!((it.end(&[3], &[]), it.wait()), (None, Some(0)));
 }
 
+fn new_wish(is_set: bool) -> Arc<Wish> {
+    Arc::new(Wish { is_set: is_set.into(), ..Wish::default() })
+}
+
 #[test]
 fn a_wish_counts_only_without_the_option() {
     for (option, wish, pause) in [
@@ -191,7 +195,7 @@ fn a_wish_counts_only_without_the_option() {
         (Some(Duration::MAX), Some(true), None),
     ] {
         let mut it = Fixture { schedule: Schedule::new(option), ..Fixture::new(3) };
-        it.schedule.on_opened(1, wish.map(|wish| Arc::new(wish.into())), it.now);
+        it.schedule.on_opened(1, wish.map(new_wish), it.now);
         assert_eq!(it.wait(), pause.and(Some(0)), "{option:?} {wish:?}");
         it.end(&[], &[3]);
         assert_eq!(it.wait(), pause, "{option:?} {wish:?}");
@@ -200,13 +204,27 @@ fn a_wish_counts_only_without_the_option() {
 
 #[test]
 fn a_group_that_withdraws_its_wish_is_checked_until_its_members_are_equal() {
-    let wish = Arc::new(AtomicBool::new(true));
+    let wish = new_wish(true);
     let mut it = Fixture { schedule: Schedule::new(None), ..Fixture::new(3) };
     it.schedule.on_opened(1, Some(Arc::clone(&wish)), it.now);
     it.check(&[3], &[]);
-    wish.store(false, Ordering::Relaxed);
+    wish.is_set.store(false, Ordering::Relaxed);
     it.check(&[], &[2]);
     assert_eq!((it.wait(), it.metric()), (None, 0));
+}
+
+#[test]
+fn a_leader_that_wishes_for_one_check_repeats_it_only_until_all_have_answered() {
+    let wish = Arc::new(Wish { is_set: true.into(), is_once: true.into() });
+    let mut it = Fixture { schedule: Schedule::new(None), ..Fixture::new(3) };
+    it.status.leader = Some(1);
+    it.schedule.on_opened(1, Some(Arc::clone(&wish)), it.now);
+    it.check(&[], &[3]);
+    it.check(&[], &[]);
+    it.status.commands += 1;
+    assert_eq!(it.wait(), None);
+    wish.is_once.store(false, Ordering::Relaxed);
+    assert!(it.wait().is_some());
 }
 
 #[test]
@@ -216,7 +234,7 @@ fn a_host_with_many_groups_checks_them_only_with_the_option() {
     {
         let mut it = Fixture { schedule: Schedule::new(option), ..Fixture::new(3) };
         for group in 1..=groups {
-            it.schedule.on_opened(group, Some(Arc::new(true.into())), it.now);
+            it.schedule.on_opened(group, Some(new_wish(true)), it.now);
         }
         assert_eq!(it.wait(), wait, "{option:?} {groups}");
     }
