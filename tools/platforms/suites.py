@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from commands import Failed, check, run, script
-from consumers import Consumers
+from consumers import QUICKSTART, Consumers
 from interpreters import Interpreter
 from platforms import HERE, ROOT, TARGET, Platform
 
@@ -87,7 +87,7 @@ class Tests:
         return Result(passed, failed)
 
     def c(self) -> Result:
-        sources = [*C_TESTS.glob("c/*.c"), *ROOT.glob("examples/core/c/*.c")]
+        sources = [*C_TESTS.glob("c/*.c"), QUICKSTART]
         return self.programs("cc", sources, C_FLAGS)
 
     def cpp(self) -> Result:
