@@ -88,7 +88,11 @@ HOST_SECTIONS = {
         `HeartbeatTimeout` and an `ElectionTimeout` of 1 s, and a heartbeat every 0.1 to 0.2 s.
         dragonboat has no defaults. It gets the election timeout of the example in its
         documentation, 1 s (`RTTMillisecond` 100, `ElectionRTT` 10), and a heartbeat every 0.1 s.
-        All of them add a random time to the election timeout.""",
+        All of them add a random time to the election timeout.
+
+        In raftcore and its last release, most outages are near one of two values, 50 ms apart. The
+        median of a few kills can be either, so compare releases with more: `benches/host/run` has
+        the option `--kills`.""",
     ),
     "failover at rest": (
         "Failover at rest",
