@@ -7,7 +7,6 @@ keep the program running. It also keeps the process from ending while a call han
 from __future__ import annotations
 
 import atexit
-import itertools
 import re
 import threading
 import time
@@ -29,7 +28,6 @@ _EXIT_SECONDS = 5.0
 
 _workers: weakref.WeakKeyDictionary[threading.Thread, Worker] = weakref.WeakKeyDictionary()
 _stopped_at_exit: list[threading.Thread] = []
-_start_numbers = itertools.count()
 
 
 class WorkerStoppedError(StoppedError):
@@ -64,6 +62,8 @@ class _DaemonThread(threading.Thread):
 class Worker:
     """A daemon thread that runs calls in order, until it is stopped or `owner` is freed."""
 
+    _has_exit_hook = False
+
     def __init__(self, name: str, owner: object) -> None:
         self._name = f"raftcore-{name}"
         self._has_thread = False
@@ -75,8 +75,9 @@ class Worker:
 
     def start(self) -> None:
         """Start the thread. If it is too late for that, `submit` runs the calls itself."""
-        if next(_start_numbers) == 0:
+        if not Worker._has_exit_hook:
             _register_after_executors()
+            Worker._has_exit_hook = True
         thread = _DaemonThread(self._run_queued, self._name)
         _workers[thread] = self
         try:

@@ -143,6 +143,30 @@ def test_importing_a_node_creates_no_lock_of_executors_that_eventlet_would_miss(
     assert output(program) == "False\n"
 
 
+def test_the_exit_hook_is_registered_once_even_if_ctrl_c_interrupts_the_first_start(output):
+    program = """
+        import sys
+        from raftcore._worker import _stop_workers, run_in_new_worker
+
+        class Interrupt:
+            def find_spec(self, name, *_):
+                if name == "concurrent.futures.thread":
+                    sys.meta_path.remove(self)
+                    raise KeyboardInterrupt
+
+        hooks = []
+        threading._register_atexit = lambda *call: hooks.append(call)
+        sys.meta_path.insert(0, Interrupt())
+        for _ in range(3):
+            try:
+                run_in_new_worker(int).result()
+            except KeyboardInterrupt:
+                print("interrupted")
+        print(hooks.count((atexit.register, _stop_workers)))
+    """
+    assert output(program) == "interrupted\n1\n"
+
+
 def test_a_node_starts_when_nothing_more_can_be_imported_as_after_chroot(output):
     program = """
     import sys, raftcore.threading
