@@ -19,6 +19,7 @@ RELEASES = {
     "0.1.4": "7b9ec2166234d2268fa8470e8ccc9300694a7e65",
     "0.1.5": "d68ac98ae97cc50de9db50fb4a45541e140f7e6d",
     "0.1.6": "01e238ece7f4ba8555f4ccc317028e73602ca03b",
+    "0.1.7": "74aba6967ada4786fb4daa47e6cbf8006d883a69",
 }
 """The version and the commit of each release. The oldest comes first."""
 FOLDER = ROOT / "target/releases"

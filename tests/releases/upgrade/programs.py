@@ -211,6 +211,7 @@ SERVICES = ("examples/core/kv-c", "examples/core/kv-go/main.go", "examples/core/
 PROGRAMS: dict[str, Callable[[str, str], None]] = {
     "examples/core/c/quickstart.c": play_to_its_end,
     "examples/core/c/journal.c": play_journal,
+    "examples/core/c/callbacks.c": play_journal,
     "examples/core/kv-cpp/main.cpp": play_to_its_end,
     "examples/core/go/main.go": partial(play_dialogue, members=1, line="", answer="hello"),
     "examples/core/member/member.c": play_member,

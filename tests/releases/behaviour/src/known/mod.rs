@@ -16,6 +16,7 @@ mod v0_1_1;
 mod v0_1_2;
 mod v0_1_3;
 mod v0_1_6;
+mod v0_1_7;
 
 pub use case::Case;
 pub use past::Past;
@@ -26,7 +27,7 @@ use std::ops::RangeInclusive;
 use crate::call::{Answer, Call};
 use crate::pair::Comparison;
 use crate::versions::StorageKind::{self, Durable, Memory};
-use crate::versions::Version::{self, V0_1_0, V0_1_1, V0_1_2, V0_1_3, V0_1_6};
+use crate::versions::Version::{self, V0_1_0, V0_1_1, V0_1_2, V0_1_3, V0_1_6, V0_1_7};
 
 /// One intended difference in behaviour between a release and the current code.
 pub struct Known {
@@ -75,6 +76,7 @@ const LISTS: &[(RangeInclusive<Version>, &[StorageKind], &[Known])] = &[
     (V0_1_1..=V0_1_3, &[Memory, Durable], v0_1_3::OF_RESTART),
     (V0_1_0..=V0_1_6, &[Memory, Durable], v0_1_6::IN_ALL),
     (V0_1_1..=V0_1_6, &[Memory, Durable], v0_1_6::OF_VOTES),
+    (V0_1_0..=V0_1_7, &[Memory, Durable], v0_1_7::IN_ALL),
 ];
 
 pub fn of(comparison: Comparison) -> impl Iterator<Item = &'static Known> {

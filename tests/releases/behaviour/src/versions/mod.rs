@@ -41,7 +41,9 @@ release!(v0_1_3, core_0_1_3, log_0_1_3, "encoded.rs");
 release!(v0_1_4, core_0_1_4, log_0_1_4, "encoded.rs");
 #[cfg(feature = "older")]
 release!(v0_1_5, core_0_1_5, log_0_1_5, "encoded.rs");
+#[cfg(feature = "older")]
 release!(v0_1_6, core_0_1_6, log_0_1_6, "encoded.rs");
+release!(v0_1_7, core_0_1_7, log_0_1_7, "encoded.rs");
 
 /// A version of the library. An older version compares as less.
 #[derive(Clone, Copy, PartialEq, PartialOrd, Debug)]
@@ -53,6 +55,7 @@ pub enum Version {
     V0_1_4,
     V0_1_5,
     V0_1_6,
+    V0_1_7,
     Today,
 }
 
@@ -72,6 +75,7 @@ impl Version {
         Self::V0_1_4,
         Self::V0_1_5,
         Self::V0_1_6,
+        Self::V0_1_7,
     ];
 
     /// The releases that this build contains: the last one, or with the feature `older` all.
@@ -89,6 +93,7 @@ impl Version {
             Self::V0_1_4 => "0.1.4",
             Self::V0_1_5 => "0.1.5",
             Self::V0_1_6 => "0.1.6",
+            Self::V0_1_7 => "0.1.7",
             Self::Today => "today",
         }
     }
@@ -115,7 +120,9 @@ impl Version {
             Self::V0_1_4 => (v0_1_4::in_memory, v0_1_4::durable),
             #[cfg(feature = "older")]
             Self::V0_1_5 => (v0_1_5::in_memory, v0_1_5::durable),
+            #[cfg(feature = "older")]
             Self::V0_1_6 => (v0_1_6::in_memory, v0_1_6::durable),
+            Self::V0_1_7 => (v0_1_7::in_memory, v0_1_7::durable),
             Self::Today => (today::in_memory, today::durable),
             #[cfg(not(feature = "older"))]
             _ => panic!("{} needs the feature `older`", self.name()),
