@@ -34,7 +34,8 @@ impl Group {
 
     /// Compares the members' states at the same log position, by their
     /// [`state_digest`](crate::StateMachine::state_digest). Commands wait while a member computes
-    /// its digest. Members that have returned no digest by the timeout are listed as silent.
+    /// its digest, unless it has [`freeze_digest`](crate::StateMachine::freeze_digest). Members
+    /// that have returned no digest by the timeout are listed as silent.
     ///
     /// # Errors
     /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if there is no leader, or

@@ -43,6 +43,7 @@
 // General modules that any host simulation builds on. The module `parts` re-exports their types,
 // and is hidden from the documentation.
 mod environment;
+mod frozen_digest;
 #[doc(hidden)]
 mod harness;
 #[doc(hidden)]

@@ -6,8 +6,9 @@ use std::io::{self, Read, Write};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use super::frozen_digest::{FrozenDigest, saved};
 use super::referee::{Observation, Referee, Value};
-use crate::engine::guarded;
+use crate::engine::{guarded, is_digest_abandoned};
 use crate::types::lock;
 use crate::types::state_machine::{ApplyError, At, Frozen, StateMachine};
 
@@ -56,6 +57,8 @@ pub trait Subject: Send {
 /// A changed digest must repeat this often before `next_deadline` is blamed. One that depends on
 /// the random order of a small map often repeats by chance.
 const STABLE_DIGESTS: usize = 100;
+/// A copy from `freeze_digest` is run after this many later commands.
+const COMMANDS_AFTER_FREEZE: u64 = 3;
 
 type Outcome = Result<Vec<u8>, ApplyError>;
 
@@ -64,6 +67,8 @@ type Outcome = Result<Vec<u8>, ApplyError>;
 /// command. With that index, the referee can check a restored state immediately.
 #[doc(hidden)]
 pub struct Observed {
+    /// A copy that waits for later commands. It is dropped before the state machine.
+    frozen: Option<FrozenDigest>,
     subject: Box<dyn Subject>,
     member: u64,
     referee: Arc<Mutex<Referee>>,
@@ -91,6 +96,7 @@ impl Observed {
         compare_results: bool,
     ) -> Self {
         Self {
+            frozen: None,
             has_own_digest: subject.has_own_digest(),
             is_durable: None,
             subject,
@@ -106,10 +112,15 @@ impl Observed {
         }
     }
 
-    /// Whether the state can be read only after `persist`. Until this state machine has shown
-    /// whether it is durable, the other members' count.
+    /// Whether the state machine is known not to be durable. Until it has shown whether it is, the
+    /// other members' count.
+    fn is_volatile(&self) -> bool {
+        self.is_durable.map_or_else(|| lock(&self.referee).has_volatile, |is_durable| !is_durable)
+    }
+
+    /// Whether the state can be read only after `persist`.
     fn waits_for_persist(&self) -> bool {
-        !self.has_own_digest && self.is_durable.unwrap_or_else(|| !lock(&self.referee).has_volatile)
+        !self.has_own_digest && !self.is_volatile()
     }
 
     /// Returns the digest of the state, and the state machine's next timer deadline. If the digest
@@ -144,12 +155,9 @@ impl Observed {
     /// Returns the digest of the state, or fails the simulation.
     fn digest(&self) -> Option<Value> {
         let machine = self.subject.machine();
-        let saved = || {
-            let mut bytes = Vec::new();
-            machine.save(&mut bytes).map(|()| bytes)
-        };
         let own = || machine.state_digest().transpose();
-        let digest = guarded(|| self.subject.digest().or_else(own).unwrap_or_else(saved));
+        let digest =
+            guarded(|| self.subject.digest().or_else(own).unwrap_or_else(|| saved(machine)));
         match digest.unwrap_or_else(|panic| Err(io::Error::other(panic.to_string()))) {
             Ok(digest) => Some(Value::new(&digest)),
             Err(error) => {
@@ -161,6 +169,18 @@ impl Observed {
                 lock(&self.referee).fail(None, reason);
                 None
             }
+        }
+    }
+
+    /// Checks the copy from `freeze_digest` once it is old enough, and takes the next one. Like the
+    /// host, it takes none while a durable state machine has changes that are not persisted.
+    fn continue_frozen_digests(&mut self) {
+        if let Some(old) = self.frozen.take_if(|it| it.index + COMMANDS_AFTER_FREEZE <= self.index)
+        {
+            old.check(self.member, &self.referee);
+        }
+        if self.frozen.is_none() && (self.is_persisted || self.is_volatile()) {
+            self.frozen = FrozenDigest::take(self.subject.machine(), self.index);
         }
     }
 
@@ -229,6 +249,7 @@ impl Observed {
             let seen = Observation { command: shown, result: Value::new(&result), ..seen };
             lock(&self.referee).on_applied(at.index, self.version, seen);
         }
+        self.continue_frozen_digests();
         outcome
     }
 }
@@ -297,6 +318,7 @@ impl StateMachine for Observed {
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
         let mut index = [0; 8];
         from.read_exact(&mut index)?;
+        self.frozen = None;
         self.is_persisted = false;
         self.subject.machine_mut().restore(from)?;
         self.index = u64::from_le_bytes(index);
@@ -331,6 +353,7 @@ impl StateMachine for Observed {
         {
             lock(&self.referee).on_persisted(self.index, self.version, seen);
         }
+        self.continue_frozen_digests();
         Ok(self.is_persisted)
     }
 
@@ -369,7 +392,21 @@ impl StateMachine for Observed {
 
     fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
         let machine = self.subject.machine();
-        machine.state_digest().transpose().or_else(|| self.subject.digest()).transpose()
+        let own = machine.state_digest().transpose().or_else(|| self.subject.digest());
+        own.unwrap_or_else(|| saved(machine)).map(Some)
+    }
+
+    /// Checks the application's copy, but writes the digest that members without one have.
+    fn freeze_digest(&self) -> Option<Frozen> {
+        let frozen = FrozenDigest::take(self.subject.machine(), self.index)?;
+        let digest = self.state_digest().transpose()?;
+        let (member, referee) = (self.member, Arc::clone(&self.referee));
+        Some(Box::new(move |out| {
+            if !is_digest_abandoned() {
+                frozen.check(member, &referee);
+            }
+            out.write_all(&digest?)
+        }))
     }
 
     fn set_format_version(&mut self, version: u32) {

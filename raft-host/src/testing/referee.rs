@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Write};
+use std::io;
 
 /// This many bytes of each value are kept for the report. A checksum covers the whole value.
 const KEPT_BYTES: usize = 4096;
@@ -238,6 +239,28 @@ impl Referee {
              If these states are equal and only their bytes differ, give the simulation a digest.",
             before.show(from),
             after.show(from)
+        );
+        self.fail(Some(index), text);
+    }
+
+    /// Compares the direct digest after the command `index` with what a copy of that state wrote.
+    pub(super) fn on_frozen_digest(
+        &mut self,
+        (member, index): (u64, u64),
+        digests: io::Result<(Value, Value)>,
+    ) {
+        let fault = match digests {
+            Ok((direct, frozen)) if direct == frozen => return,
+            Ok((direct, frozen)) => {
+                let from = direct.offset_of_difference(&frozen);
+                format!("differs\n  direct: {}\n  frozen: {}", direct.show(from), frozen.show(from))
+            }
+            Err(error) => format!("or its direct digest failed: {error}"),
+        };
+        let text = format!(
+            "the frozen digest of member {member} after command {index} {fault}\n  The copy from \
+             `freeze_digest` must not see later commands, and must write what `state_digest` \
+             returns, or else what `save` writes."
         );
         self.fail(Some(index), text);
     }

@@ -102,6 +102,12 @@ pub trait StateMachine: Snapshot + Send + 'static {
     fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
         Ok(None)
     }
+
+    /// Like [`crate::StateMachine::freeze_digest`], returns a function that writes the digest of a
+    /// point-in-time copy. Without `state_digest`, this can return [`freeze`](Self::freeze).
+    fn freeze_digest(&self) -> Option<Frozen> {
+        None
+    }
 }
 
 /// Saves and restores the whole state. This trait is implemented automatically for every type that
@@ -210,5 +216,9 @@ impl<S: StateMachine> crate::StateMachine for Adapter<S> {
 
     fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
         lock(&self.0).state_digest()
+    }
+
+    fn freeze_digest(&self) -> Option<Frozen> {
+        lock(&self.0).freeze_digest()
     }
 }

@@ -154,10 +154,15 @@ pub trait StateMachine: Send {
         Ok(None)
     }
 
-    /// For language bindings: returns a point-in-time copy that writes what `state_digest` would
-    /// return now. Another thread runs it, while commands are applied. The copy should give up
-    /// once `binding::is_digest_abandoned`.
-    #[doc(hidden)]
+    /// Returns a point-in-time copy of the state, from which another thread computes the digest
+    /// while commands continue to be applied. The copy must write the bytes that
+    /// [`state_digest`](Self::state_digest) would return now, or else that [`save`](Self::save)
+    /// would write. So without `state_digest`, this can return [`freeze`](Self::freeze). With the
+    /// default, `None`, commands wait for the digest.
+    ///
+    /// Up to 16 such copies can be alive beside a snapshot's, so use only copies that share memory.
+    /// Closing the group makes the copy's writes fail, and waits for it to return. If the copy
+    /// fails, the member reports no digest and keeps running.
     fn freeze_digest(&self) -> Option<Frozen> {
         None
     }
@@ -220,7 +225,7 @@ pub trait StateMachine: Send {
 }
 
 /// A point-in-time copy of a state machine's state, as a function that writes the copy. Another
-/// thread calls the function to write a snapshot.
+/// thread calls the function to write a snapshot or a digest.
 pub type Frozen = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 
 /// The position and time of a command in its group's history. They are the same on all members.

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
 use raftcore_host::testing::{Failure, Setup, Simulation};
-use raftcore_host::{ApplyError, At, ErrorKind, Group, StateMachine};
+use raftcore_host::{ApplyError, At, ErrorKind, Frozen, Group, StateMachine};
 
 const LEASE: Duration = Duration::from_secs(30);
 
@@ -227,6 +227,58 @@ fn a_next_deadline_that_changes_the_state_is_reported() {
     assert!(report.contains("state before: \\x01\n  state after: \\x00"), "{report}");
 }
 
+/// Counts commands. `freeze_digest` takes the count now and later, and passes both to `write`.
+struct Freezing {
+    count: Arc<Mutex<u8>>,
+    write: fn(u8, u8) -> io::Result<u8>,
+}
+
+impl StateMachine for Freezing {
+    fn apply(&mut self, _: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
+        *self.count.lock().unwrap() += 1;
+        Ok(Vec::new())
+    }
+
+    fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        out.write_all(&[*self.count.lock().unwrap()])
+    }
+
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        from.read_exact(std::slice::from_mut(&mut self.count.lock().unwrap()))
+    }
+
+    fn freeze_digest(&self) -> Option<Frozen> {
+        let (count, write) = (Arc::clone(&self.count), self.write);
+        let frozen = *count.lock().unwrap();
+        Some(Box::new(move |out| out.write_all(&[write(frozen, *count.lock().unwrap())?])))
+    }
+}
+
+fn freezing(write: fn(u8, u8) -> io::Result<u8>) -> Simulation {
+    Simulation::new(&Setup::new(1), move |_| Freezing { count: Arc::default(), write }).unwrap()
+}
+
+#[test]
+fn a_correct_frozen_digest_passes() {
+    let mut simulation = freezing(|frozen, _| Ok(frozen));
+    simulation.run(40, client).unwrap();
+    let found = simulation.group(1).unwrap().verify().unwrap();
+    assert_eq!((found.differing, found.silent), (vec![], vec![]));
+}
+
+#[test]
+fn a_frozen_digest_that_sees_later_commands_is_reported() {
+    let report = freezing(|_, live| Ok(live)).run(20, client).unwrap_err().reason;
+    assert!(report.starts_with("the frozen digest of member"), "{report}");
+    assert!(report.contains("differs\n  direct: \\x00\n  frozen: \\x03"), "{report}");
+}
+
+#[test]
+fn a_frozen_digest_that_fails_is_reported() {
+    let report = freezing(|_, _| Err(io::Error::other("gone"))).run(20, client).unwrap_err().reason;
+    assert!(report.contains("failed: gone"), "{report}");
+}
+
 #[test]
 fn a_state_machine_that_reads_the_clock_is_detected_at_the_first_command() {
     let mut simulation = simulate(1, Mistake::ReadsTheClock);
@@ -387,6 +439,12 @@ impl StateMachine for Durable {
         (self.count, mark) = self.database.lock().unwrap().clone();
         Ok(mark)
     }
+
+    /// This is correct only after `persist`.
+    fn freeze_digest(&self) -> Option<Frozen> {
+        let (count, _) = *self.database.lock().unwrap();
+        Some(Box::new(move |out| out.write_all(&[count])))
+    }
 }
 
 #[test]
@@ -402,10 +460,10 @@ fn a_durable_state_machine_continues_from_its_database() {
 
 #[cfg(feature = "serde")]
 mod typed {
-    use raftcore_host::typed::{ApplyError, StateMachine};
+    use raftcore_host::typed::{ApplyError, Snapshot, StateMachine};
     use serde::{Deserialize, Serialize};
 
-    use super::{At, Setup, Simulation};
+    use super::{At, Frozen, Setup, Simulation};
 
     #[derive(Debug, Serialize, Deserialize)]
     struct Deposit(u64);
@@ -440,6 +498,37 @@ mod typed {
         for part in ["command 2\n  command: Deposit(2)", ": (7, 2)\n", "member 2: (7, 1)\n"] {
             assert!(report.contains(part), "{report}");
         }
+    }
+
+    /// The deliberate bug: the copy writes the snapshot, although there is a `state_digest`.
+    #[derive(Clone, Default, Serialize, Deserialize)]
+    struct Sum(u64);
+
+    impl StateMachine for Sum {
+        type Command = u64;
+        type Output = ();
+        type Rejection = ();
+
+        fn apply(&mut self, number: u64, _: At) -> Result<(), ApplyError<()>> {
+            self.0 += number;
+            Ok(())
+        }
+
+        fn state_digest(&self) -> std::io::Result<Option<Vec<u8>>> {
+            Ok(Some(format!("sum {}", self.0).into()))
+        }
+
+        fn freeze_digest(&self) -> Option<Frozen> {
+            let copy = self.clone();
+            Some(Box::new(move |out| copy.save(out)))
+        }
+    }
+
+    #[test]
+    fn a_frozen_digest_with_other_bytes_than_state_digest_is_reported() {
+        let mut simulation = Simulation::typed(&Setup::new(1), |_| Sum::default()).unwrap();
+        let report = simulation.run(20, |group, _| drop(group.propose(&1))).unwrap_err().reason;
+        assert!(report.contains("differs\n  direct: sum 0\n"), "{report}");
     }
 
     #[test]
