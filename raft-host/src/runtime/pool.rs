@@ -17,7 +17,7 @@ use std::time::{Duration, Instant};
 use super::Link;
 use super::closing::ThreadKind;
 use super::driver::Driver;
-use super::task::{Lane, Purpose, Task, describe};
+use super::task::{Lane, Purpose, Task, advice, describe};
 use crate::engine::Done;
 use crate::engine::Method;
 use crate::engine::buffers::KEPT_ITEMS;
@@ -407,6 +407,7 @@ fn report(lane: Lane, method: Option<Method>, verb: &str, time: Duration, link: 
     };
     let what = describe(method);
     let seconds = time.as_secs_f64();
-    let reason = format!("{what} {verb} {seconds:.1} s: the group's {waiting} wait for it");
+    let advice = advice(method);
+    let reason = format!("{what} {verb} {seconds:.1} s: the group's {waiting} wait for it{advice}");
     link.report(Event::Warning { group: lane.group, reason });
 }

@@ -14,7 +14,7 @@ use raftcore_log::this_process;
 use super::Link;
 use super::closing::ThreadKind;
 use super::pool::{LONG, REPORT_PAUSE};
-use super::task::{Lane, Purpose, Task, describe};
+use super::task::{Lane, Purpose, Task, advice, describe};
 use crate::engine::Method;
 use crate::runtime::calls::Callback;
 use crate::types::event::Event;
@@ -105,7 +105,8 @@ impl Single {
         let seconds = began.elapsed().as_secs_f64();
         let reason = format!(
             "{what} has been running for {seconds:.1} s: all groups wait for it, because of the \
-             option `single_thread`"
+             option `single_thread`{}",
+            advice(method)
         );
         link.report(Event::Warning { group: lane.group, reason });
     }

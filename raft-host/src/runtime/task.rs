@@ -43,6 +43,14 @@ pub(super) fn describe(method: Option<Method>) -> String {
     method.map_or("a callback".into(), |method| format!("the state machine's {}", method.name()))
 }
 
+/// The advice that ends a warning about a long task.
+pub(super) const fn advice(method: Option<Method>) -> &'static str {
+    match method {
+        Some(Method::StateDigest) => ". Implement `freeze_digest`, or a faster `state_digest`",
+        _ => "",
+    }
+}
+
 pub(super) struct Task {
     pub(super) lane: Lane,
     work: Work,

@@ -31,6 +31,7 @@ mod machines;
 mod members;
 mod metrics;
 mod network;
+mod old_checks;
 mod operator;
 mod options;
 mod orchestration;

@@ -141,6 +141,7 @@ impl StateMachine for Probe {
     }
 
     fn freeze_digest(&self) -> Option<Frozen> {
+        assert!(!self.state.commands.iter().any(|it| it == "panic in freeze_digest"), "on purpose");
         let (commands, gate) =
             (format!("{:?}", self.state.commands), Arc::clone(&self.controls.digest));
         Some(Box::new(move |out| out.write_all(commands.as_bytes()).map(|()| gate.pass())))

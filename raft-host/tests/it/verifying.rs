@@ -4,8 +4,8 @@ use std::io::{self, Read, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftcore_host::engine::OperationKind;
-use raftcore_host::{ApplyError, At, ErrorKind, Frozen, Host, StateMachine, Verification};
+use raftcore_host::engine::{Ask, OperationKind};
+use raftcore_host::{ApplyError, At, ErrorKind, Frozen, Host, Options, StateMachine, Verification};
 
 use crate::engines::{Call, Engines};
 use crate::operator::for_each_case;
@@ -15,14 +15,14 @@ use crate::support::{Cluster, wait_for};
 use crate::versions::open;
 
 /// Starts `verify`, and lets all members reach its entry.
-fn begin_verify(engines: &mut Engines, host: u64) -> Call {
+pub(crate) fn begin_verify(engines: &mut Engines, host: u64) -> Call {
     let call = engines.operate(host, OperationKind::Verify);
     engines.run(ELECTION_TIMEOUT);
     call
 }
 
 /// The index, the differing hosts and the silent ones.
-fn result(engines: &mut Engines, call: Call) -> (u64, Vec<u64>, Vec<u64>) {
+pub(crate) fn result(engines: &mut Engines, call: Call) -> (u64, Vec<u64>, Vec<u64>) {
     let found = Verification::decode(&engines.wait(call).unwrap());
     (found.index, found.differing, found.silent)
 }
@@ -51,6 +51,24 @@ fn verify_waits_for_the_pending_digest_of_a_member_that_has_applied_later_comman
     assert_eq!(engines.answer(call), None);
     engines.hold_digests(3, false);
     assert_eq!(result(&mut engines, call), (0, vec![], vec![]));
+}
+
+#[test]
+fn a_long_frozen_digest_leaves_all_members_ready_for_writes_a_transfer_and_a_snapshot() {
+    let mut engines = Engines::founded(3);
+    (1..=3).for_each(|host| engines.hold_digests(host, true));
+    begin_verify(&mut engines, 1);
+    let end = engines.now + Duration::from_secs(30);
+    let transfer = engines.ask(1, Ask::Transfer(2));
+    engines.wait(transfer).unwrap();
+    while engines.now < end {
+        engines.write(3, "x");
+        engines.run(ELECTION_TIMEOUT / 2);
+        assert!((1..=3).all(|host| engines.status(host).is_ready), "at {:?}", engines.now);
+    }
+    let snapshot = engines.operate(2, OperationKind::Snapshot);
+    engines.wait(snapshot).unwrap();
+    assert_eq!((engines.status(3).leader, engines.controls[&2].digest.passed()), (Some(2), 0));
 }
 
 #[test]
@@ -114,6 +132,18 @@ fn closing_a_group_or_a_host_abandons_a_check_without_a_warning() {
         let (host, group) = &cluster.hosts[&3];
         if closes_host { host.try_close() } else { group.close() }.unwrap();
         assert!(!cluster.told().iter().any(|line| line.contains("could not be computed")));
+    });
+}
+
+#[test]
+fn the_warning_for_a_long_digest_names_both_cures() {
+    let changes: [fn(&mut Options); 2] = [|_| {}, |options| options.single_thread = true];
+    for_each_case(changes, |change| {
+        let mut cluster = Cluster::new(&[1]);
+        cluster.change = change;
+        open(&mut cluster, 1, Endless::default()).unwrap();
+        let _pending = cluster.group(1).verify_async();
+        cluster.wait_for_event("Implement `freeze_digest`, or a faster `state_digest`");
     });
 }
 

@@ -36,6 +36,8 @@ pub(crate) struct Inquiry {
     pub(crate) frames: Vec<(Route, GroupFrame)>,
     began: Duration,
     ask_after: Duration,
+    /// The result of a `verify` call's first entry, once the call has proposed a second one.
+    first_result: Option<Vec<u8>>,
 }
 
 /// What `upgrade` and `verify` need to know about the running member.
@@ -83,6 +85,7 @@ impl Inquiry {
             frames: Vec::new(),
             began,
             ask_after: began,
+            first_result: None,
         }
     }
 
@@ -158,11 +161,14 @@ impl Inquiry {
         if facts.has_old_release {
             return not_accepted(NEEDS_VERSION_TWO);
         }
+        if let Some(result) = self.first_result.take_if(|_| context.now() >= self.deadline) {
+            return Next::Answer(Ok(result));
+        }
         let Some(own) = facts.digests.get(self.nonce) else {
             // This member has no digest of its state yet. Propose a new `Verify` entry, unless one
             // is pending or the digest is being computed. This also retries after a `Verify` entry
-            // that produced no digest, because the entry was lost or this member restored a
-            // snapshot instead of applying it.
+            // that produced no digest, because the entry was lost, or this member took it for an
+            // old one or restored a snapshot instead of applying it.
             let is_under_way =
                 facts.has_proposed_verify || facts.digests.pending_entry(self.nonce).is_some();
             if !is_under_way && !self.is_late(context) {
@@ -188,7 +194,17 @@ impl Inquiry {
         let of = |route: &Route| self.reports.of(*route).and_then(|it| it.digest).and_then(value);
         let others = routes.iter().map(|route| (route.host.0, of(route)));
         let digests: Vec<_> = others.chain([(context.host().0, own.value)]).collect();
-        Next::Answer(Ok(Verification::compare(own.commands, &digests).encode()))
+        let result = Verification::compare(own.commands, &digests).encode();
+        // Another member can miss the entry as this one can. A failed digest would only fail again.
+        let has_missed =
+            |it: &Report| !it.is_stopped && it.applied >= own.entry && it.digest.is_none();
+        let is_missed = routes.iter().filter_map(|route| self.reports.of(*route)).any(has_missed);
+        if is_missed && self.first_result.is_none() && !self.is_late(context) {
+            self.first_result = Some(result);
+            self.reports = Replies::NONE;
+            return Next::ProposeVerify;
+        }
+        Next::Answer(Ok(result))
     }
 
     /// The next step of `skip_command`. The skip is stored unless a member has applied the command,

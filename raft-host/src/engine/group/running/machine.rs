@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use raftcore::{Index, Storage};
+use raftcore::{Index, Storage, Term};
 use raftcore_log::GroupStorage;
 
 use super::Running;
@@ -37,10 +37,13 @@ pub(super) struct MachineWork {
     /// Whether the group is being closed. If so, the state machine gets one last `persist` call,
     /// and no call after that.
     is_halted: bool,
-    /// The commit index at startup. A `verify` call appends a log entry that makes each member
-    /// compute a digest of its state. Entries up to this index date from before the restart, so no
-    /// call waits for their digests. No digest is computed when they are replayed.
+    /// The commit index at startup, or the leader's when this member last got in touch with one. A
+    /// `verify` call appends a log entry that makes each member compute a digest of its state. The
+    /// calls of entries up to this index have usually ended, so no digest is computed for them. A
+    /// call that still waits proposes a new entry.
     last_old: Index,
+    /// The term of the last append. `None` after a start, and after a new connection to the leader.
+    pub(super) append_term: Option<Term>,
     /// The end of the log at startup. An earlier program may have acknowledged these entries.
     replay_end: Index,
     pub(super) replaying: Option<Box<Replaying>>,
@@ -60,6 +63,14 @@ impl MachineWork {
         let replaying = Replaying::after_start(storage, commit, context)?;
         let replay_end = storage.last_index()?;
         Ok(Self { last_old: commit, replay_end, replaying, ..Self::default() })
+    }
+
+    /// Raises `last_old` at the first append after a start, a reconnection or an election. Unlike a
+    /// heartbeat, an append always has the leader's real commit index.
+    pub(super) fn on_append(&mut self, term: Term, commit: Index) {
+        if self.append_term.replace(term) != Some(term) {
+            self.last_old = self.last_old.max(commit);
+        }
     }
 
     fn on_persist_request(&mut self, now: Duration) {

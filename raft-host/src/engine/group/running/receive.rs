@@ -193,6 +193,7 @@ impl Running {
         match &message.body {
             Body::Append(append) => {
                 self.health.on_leader_commit(append.commit);
+                self.work.on_append(message.term, append.commit);
                 // A leader that probes this log repeats its entries after each heartbeat response,
                 // so for each round of reads. Block until they can be acknowledged.
                 if context.disk.background.is_some()
@@ -264,6 +265,7 @@ impl Running {
     pub(crate) fn on_connected(&mut self, endpoint: Endpoint) {
         if self.leader().is_none_or(|leader| leader.leads_to(endpoint)) {
             self.calls.proposals.forward_again();
+            self.work.append_term = None;
         }
     }
 

@@ -1,0 +1,145 @@
+//! A member that catches up skips the digests of old `verify` calls. A call that still waits for
+//! such a digest proposes once more.
+
+use raftcore_host::engine::{Ask, OperationKind};
+
+use crate::engines::{CALL_TIMEOUT, Engines, TICK};
+use crate::pair::ELECTION_TIMEOUT;
+use crate::verifying::{begin_verify, result};
+
+/// Makes ten checks, each after a command, while host 3 is out of reach.
+fn check_without_host_3(engines: &mut Engines) {
+    for _ in 0..10 {
+        engines.write(1, "x");
+        let call = begin_verify(engines, 1);
+        assert!(matches!(&result(engines, call).2[..], [] | [3]));
+    }
+}
+
+/// Lets `host` catch up, and returns how many digests it has ever computed.
+fn digests_after_catching_up(engines: &mut Engines, host: u64) -> u32 {
+    engines
+        .run_until(|it| it.sides[&host].outside.metrics.groups.iter().any(|it| it.commands == 10));
+    engines.run(ELECTION_TIMEOUT);
+    engines.controls[&host].digest.passed()
+}
+
+#[test]
+fn a_restarted_member_computes_no_digest_for_the_checks_that_it_missed() {
+    let mut engines = Engines::founded(3);
+    engines.stop(3);
+    check_without_host_3(&mut engines);
+    engines.start(3);
+    assert_eq!(digests_after_catching_up(&mut engines, 3), 0);
+}
+
+#[test]
+fn a_reconnected_member_computes_no_digest_for_the_checks_that_it_missed() {
+    let mut engines = Engines::founded(3);
+    [1, 2].into_iter().for_each(|host| engines.part([host, 3]));
+    check_without_host_3(&mut engines);
+    engines.parted.clear();
+    assert_eq!(digests_after_catching_up(&mut engines, 3), 0);
+}
+
+#[test]
+fn a_member_that_reaches_only_the_next_leader_computes_no_digest_for_old_checks() {
+    let mut engines = Engines::founded(3);
+    engines.part([1, 3]);
+    check_without_host_3(&mut engines);
+    engines.stop(1);
+    assert_eq!(digests_after_catching_up(&mut engines, 3), 0);
+}
+
+#[test]
+fn a_new_member_computes_no_digest_for_earlier_checks() {
+    let mut engines = Engines::founded(3);
+    check_without_host_3(&mut engines);
+    engines.start(4);
+    engines.add_member(1, 4);
+    assert_eq!(digests_after_catching_up(&mut engines, 4), 0);
+}
+
+#[test]
+fn a_call_that_begins_around_the_start_of_a_member_finds_nobody_silent() {
+    for (caller, ticks) in [1, 2, 3].into_iter().flat_map(|it| (0..4).map(move |n| (it, n))) {
+        for is_call_first in [false, caller != 3] {
+            let mut engines = Engines::founded(3);
+            engines.stop(3);
+            engines.write(1, "x");
+            let early = is_call_first.then(|| engines.operate(caller, OperationKind::Verify));
+            engines.run(TICK * ticks * u32::from(is_call_first));
+            engines.start(3);
+            engines.run(TICK * ticks * u32::from(!is_call_first));
+            let call = early.unwrap_or_else(|| engines.operate(caller, OperationKind::Verify));
+            let case = (caller, ticks, is_call_first);
+            assert_eq!(result(&mut engines, call), (1, vec![], vec![]), "{case:?}");
+        }
+    }
+}
+
+#[test]
+fn a_call_across_an_election_finds_nobody_silent() {
+    for caller in [1, 2, 3] {
+        let mut engines = Engines::founded(3);
+        engines.write(1, "x");
+        engines.hold(1, 3, true);
+        let call = engines.operate(caller, OperationKind::Verify);
+        engines.run(TICK);
+        let transfer = engines.ask(1, Ask::Transfer(2));
+        engines.wait(transfer).unwrap();
+        engines.run(TICK);
+        engines.hold(1, 3, false);
+        assert_eq!(result(&mut engines, call), (1, vec![], vec![]), "called on {caller}");
+    }
+}
+
+/// Restarts host 3, so that it misses the entry that the call on host 1 has just proposed.
+fn miss_entry(engines: &mut Engines) {
+    engines.stop(3);
+    engines.start(3);
+}
+
+#[test]
+fn a_member_that_misses_the_second_entry_too_is_silent() {
+    let mut engines = Engines::founded(3);
+    engines.hold_digests(1, true);
+    let call = begin_verify(&mut engines, 1);
+    let first = engines.status(1).last;
+    miss_entry(&mut engines);
+    engines.run(ELECTION_TIMEOUT);
+    engines.hold_digests(2, true);
+    engines.hold_digests(3, true);
+    engines.hold_digests(1, false);
+    engines.run(ELECTION_TIMEOUT);
+    miss_entry(&mut engines);
+    engines.hold_digests(2, false);
+    assert_eq!(result(&mut engines, call), (0, vec![], vec![3]));
+    assert_eq!(engines.status(1).last, first + 1);
+}
+
+#[test]
+fn a_call_whose_second_entry_comes_too_late_returns_the_first_result() {
+    let mut engines = Engines::founded(3);
+    engines.hold_digests(2, true);
+    let call = begin_verify(&mut engines, 1);
+    miss_entry(&mut engines);
+    engines.run(ELECTION_TIMEOUT);
+    engines.hold_digests(1, true);
+    engines.hold_digests(2, false);
+    engines.run(CALL_TIMEOUT / 2);
+    assert_eq!(engines.answer(call), None);
+    assert_eq!(result(&mut engines, call), (0, vec![], vec![3]));
+}
+
+#[test]
+fn a_failed_digest_causes_no_second_entry_and_stops_nobody() {
+    let mut engines = Engines::founded(3);
+    engines.write(1, "panic in freeze_digest");
+    let last = engines.status(1).last;
+    let call = begin_verify(&mut engines, 1);
+    assert_eq!(result(&mut engines, call), (1, vec![], vec![1, 2, 3]));
+    assert_eq!(engines.status(1).last, last + 1);
+    assert!(engines.warnings(2).contains("could not be computed"), "{}", engines.warnings(2));
+    engines.write(2, "x");
+}
