@@ -64,8 +64,10 @@ pub(crate) struct Machine {
     /// The state machine's database. `None` if the state is in memory only.
     pub(crate) database: Option<Arc<Mutex<Database>>>,
     history: Arc<Mutex<History>>,
-    /// Whether `freeze` returns a point-in-time copy for snapshots.
+    /// Whether `freeze` and `freeze_digest` return a point-in-time copy.
     pub(crate) can_freeze: bool,
+    /// Whether the run calls `verify`. Other runs are spared the cost of frozen digests.
+    is_verified: bool,
     filling: usize,
     /// Counts the calls of `apply`, so that the simulator can add virtual time for each call.
     pub(crate) calls: Arc<AtomicU64>,
@@ -90,6 +92,7 @@ impl Machine {
             database: None,
             history: Arc::clone(history),
             can_freeze: false,
+            is_verified: plan.has(Feature::Verify),
             filling: plan.snapshot_filling(),
             calls: Arc::default(),
             snapshot_calls: Arc::default(),
@@ -135,11 +138,8 @@ impl Subject for Machine {
         self
     }
 
-    /// Without a digest, the members' states are compared by calling `save` after each command.
-    /// That is slow when the state is padded to a large size. So a padded state machine returns its
-    /// unpadded state as a digest.
     fn digest(&self) -> Option<io::Result<Vec<u8>>> {
-        (self.filling > 0).then(|| Ok(self.state().to_vec()))
+        None
     }
 
     /// This state machine's `save` also works before `persist`.
@@ -249,6 +249,23 @@ impl StateMachine for Machine {
             out.write_all(&snapshot(state, filling))
         };
         self.can_freeze.then(|| Box::new(write) as Frozen)
+    }
+
+    /// Without a digest, the members' states are compared by calling `save` after each command.
+    /// That is slow when the state is padded to a large size. So a padded state machine returns its
+    /// unpadded state as a digest.
+    fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
+        Ok((self.filling > 0).then(|| self.state().to_vec()))
+    }
+
+    fn freeze_digest(&self) -> Option<Frozen> {
+        if !(self.can_freeze && self.is_verified) {
+            return None;
+        }
+        match self.state_digest().ok()? {
+            Some(digest) => Some(Box::new(move |out| out.write_all(&digest))),
+            None => self.freeze(),
+        }
     }
 
     fn machine_version(&self) -> u32 {
