@@ -294,9 +294,9 @@ impl Link {
         }
         let apply_times = lock(&self.apply_times).clone();
         let (certificate_days, authority_days) = lock(&self.expiry).days_left();
-        let differing = lock(&self.verifier).differing();
+        let checks = lock(&self.verifier).metrics();
         let engine = self.shared_status.metrics();
-        Metrics { apply_times, certificate_days, authority_days, differing, ..engine }
+        Metrics { apply_times, certificate_days, authority_days, checks, ..engine }
     }
 }
 

@@ -43,8 +43,17 @@ pub struct Metrics {
     /// Days until the earliest expiry of a certificate in the certificate authority (CA) file;
     /// negative afterwards. `None` without TLS.
     pub authority_days: Option<f64>,
-    /// The number of members that the automatic checks have found to differ, by group id.
-    pub(crate) differing: BTreeMap<u64, usize>,
+    /// What the automatic checks have found, by group id.
+    pub(crate) checks: BTreeMap<u64, Checks>,
+}
+
+/// The results of this host's automatic checks of one group.
+#[derive(Clone, Copy, PartialEq, Debug, Default)]
+pub(crate) struct Checks {
+    /// The number of members that differ.
+    pub(crate) differing: usize,
+    /// The number of checks that every member has answered.
+    pub(crate) answered: u64,
 }
 
 /// The text format of Prometheus, version 0.0.4.
@@ -99,9 +108,12 @@ impl Metrics {
             it.members.iter().filter(|member| member.is_lost).count() as u64
         })?;
         let help = "Members whose state differed in a check of this host, and was not equal since.";
-        let count = |it: &Status| self.differing.get(&it.group).unwrap_or(&0);
-        let line = |it: &Status| (format!("{{group=\"{}\"}}", it.group), count(it));
+        let checks = |it: &Status| self.checks.get(&it.group).copied().unwrap_or_default();
+        let line = |it: &Status| (format!("{{group=\"{}\"}}", it.group), checks(it).differing);
         put(f, "differing_members", "gauge", help, self.groups.iter().map(line))?;
+        let help = "Automatic checks of this host that every member has answered.";
+        let line = |it: &Status| (format!("{{group=\"{}\"}}", it.group), checks(it).answered);
+        put(f, "answered_checks_total", "counter", help, self.groups.iter().map(line))?;
         let help = "Size of the table of request ids, as a fraction of max_request_bytes.";
         let line = |it: &Status| (format!("{{group=\"{}\"}}", it.group), it.request_ids_ratio);
         put(f, "request_ids_ratio", "gauge", help, self.groups.iter().map(line))

@@ -33,11 +33,8 @@ impl Link {
     fn on_verified(self: &Arc<Self>, group: u64, answer: Answer) {
         let found = answer.ok().map(|bytes| Verification::decode(&bytes));
         let named = lock(&self.verifier).end(self.now(), &self.status(group), found.as_ref());
-        if let Some(hosts) = named {
-            let reason = format!(
-                "the members' states differ, on hosts {hosts:?}: unless a rolling upgrade is under \
-                 way, see \"States that differ\" in the guide (docs/src/host-repairs.md)"
-            );
+        if let Some((hosts, found)) = named.zip(found.as_ref()) {
+            let reason = warning(&hosts, found.index, lock(&self.verifier).last_equal(group));
             self.report(Event::Warning { group, reason });
         }
         // After a failure, leave the next check to the watchdog. A closed host fails each call
@@ -46,4 +43,15 @@ impl Link {
             self.continue_verifying();
         }
     }
+}
+
+/// A rollout is no excuse, because a fix without a version looks exactly like one.
+fn warning(hosts: &[u64], index: u64, last_equal: Option<u64>) -> String {
+    let equal = last_equal.map(|it| format!(", and were last seen equal at command {it}"));
+    format!(
+        "the members' states differ, on hosts {hosts:?}: they differ at command {index}{}. Restart \
+         nothing, pause any rollout, and follow \"States that differ\" in the guide \
+         (docs/src/host-repairs.md)",
+        equal.unwrap_or_default()
+    )
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use crate::types::metrics::Checks;
 use crate::types::status::Status;
 use crate::types::verification::Verification;
 
@@ -49,6 +50,10 @@ struct Checked {
     /// The number of commands at the last check. `None` before the first check, and if the last one
     /// failed or had silent members.
     verified: Option<u64>,
+    /// The number of commands at the last check in which all members were equal.
+    equal: Option<u64>,
+    /// The number of checks that every member has answered.
+    answered: u64,
     /// This host's longest digest since its last check began. Other hosts' checks cause some too.
     digest_time: Duration,
     /// The hosts that a check has named, and that have neither answered equal nor left since.
@@ -77,10 +82,15 @@ impl Schedule {
         self.groups.entry(group).and_modify(|it| it.digest_time = it.digest_time.max(time));
     }
 
-    /// The number of hosts that differ, for each group that has some.
-    pub(crate) fn differing(&self) -> BTreeMap<u64, usize> {
-        let counts = self.groups.iter().map(|(group, checked)| (*group, checked.differing.len()));
-        counts.filter(|(_, count)| *count > 0).collect()
+    /// The metrics of each group that is checked.
+    pub(crate) fn metrics(&self) -> BTreeMap<u64, Checks> {
+        let of = |it: &Checked| Checks { differing: it.differing.len(), answered: it.answered };
+        self.groups.iter().map(|(group, checked)| (*group, of(checked))).collect()
+    }
+
+    /// The number of commands at the group's last check in which all members were equal.
+    pub(super) fn last_equal(&self, group: u64) -> Option<u64> {
+        self.groups.get(&group)?.equal
     }
 
     /// Returns the group whose check begins now. `status` returns `None` for a closed group.
@@ -155,8 +165,12 @@ impl Checked {
         self.differing.retain(|host| members.iter().any(|member| member.host == *host));
     }
 
-    /// Updates `differing`, and returns the hosts to warn of.
+    /// Records a check's result, and returns the hosts to warn of.
     fn note(&mut self, found: &Verification, status: &Status, now: Duration) -> Option<Vec<u64>> {
+        self.answered += u64::from(found.silent.is_empty());
+        if found.silent.is_empty() && found.differing.is_empty() {
+            self.equal = Some(found.index);
+        }
         let is_equal = |host: &u64| !found.differing.contains(host) && !found.silent.contains(host);
         // While the others are silent, the named hosts may be equal only to each other.
         let voters = || status.members.iter().filter(|member| member.is_voter);

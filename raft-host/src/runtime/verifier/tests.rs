@@ -54,7 +54,7 @@ impl Fixture {
     }
 
     fn metric(&self) -> usize {
-        self.schedule.differing().get(&1).copied().unwrap_or(0)
+        self.schedule.metrics().get(&1).map_or(0, |it| it.differing)
     }
 }
 
@@ -114,6 +114,19 @@ fn a_second_group_waits_for_the_running_check() {
     assert_eq!((it.begin(), it.wait()), (Some(1), None));
     it.end(&[], &[3]);
     assert_eq!(it.begin(), Some(2));
+}
+
+#[test]
+fn only_checks_without_silent_members_are_counted_and_can_show_equal_states() {
+    let mut it = Fixture::new(3);
+    it.status.leader = Some(1);
+    let results: [(&[u64], &[u64]); 4] = [(&[], &[3]), (&[], &[]), (&[], &[3]), (&[3], &[])];
+    let seen = results.map(|(differing, silent)| {
+        it.status.commands += 1;
+        it.check(differing, silent);
+        (it.schedule.metrics()[&1].answered, it.schedule.last_equal(1))
+    });
+    assert_eq!(seen, [(0, None), (1, Some(2)), (1, Some(2)), (2, Some(2))]);
 }
 
 #[test]
