@@ -55,20 +55,18 @@ pub(crate) fn upgrade(arguments: &Arguments<'_>) -> Result<Output> {
 pub(crate) fn verify(arguments: &Arguments<'_>) -> Result<Output> {
     let running = Target::running(arguments)?;
     let results = running.call("comparing", &Call::Verify, &running.ids()?);
-    let find = |field: &str| {
-        let lists = results.done.iter().map(|(group, found)| (group, items(&found[field])));
-        let (group, hosts) = lists.into_iter().find(|(_, hosts)| !hosts.is_empty())?;
-        Some(format!("{} in group {group}", named("host", hosts)))
-    };
-    let undecided = results.done.iter().find_map(|(group, found)| {
-        without_majority(running.groups().iter().find(|it| id_of(it) == *group)?, found)
+    let find = |field: &str| results.done.iter().find(|(_, it)| !items(&it[field]).is_empty());
+    let undecided = results.done.iter().find(|(group, found)| {
+        running.groups().iter().any(|it| id_of(it) == *group && lacks_majority(it, found))
     });
-    let differing = undecided.or_else(|| {
-        let cure = "fix the program, then replace that host's disk";
-        find("differing").map(|hosts| format!("the state differs on {hosts}: {cure}"))
-    });
-    let silent = find("silent").map(|hosts| {
-        format!("no state digest from {hosts}: start the host, or use a longer --timeout")
+    let differing = undecided.or_else(|| find("differing"));
+    let differing = differing.map(|(group, found)| advice(*group, found, undecided.is_some()));
+    let silent = find("silent").map(|(group, found)| {
+        let hosts = named("host", items(&found["silent"]));
+        format!(
+            "no state digest from {hosts} in group {group}: start the host, or use a longer \
+             --timeout"
+        )
     });
     let failure = differing.map(Failure::failed).or(results.failure());
     let failure = failure.or(silent.map(Failure::failed));
@@ -83,32 +81,35 @@ pub(crate) fn verify(arguments: &Arguments<'_>) -> Result<Output> {
     Ok(output.lines(verdict).failing(failure))
 }
 
-/// Returns an error message if the members' states differ, and no majority of the voters shares one
-/// state. The message warns against replacing a member's disk, because that could destroy the
-/// quorum or the only correct state.
-fn without_majority(group: &Value, found: &Value) -> Option<String> {
+/// Whether the members' states differ, and no majority of the voters shares one state. Replacing a
+/// member's disk could then destroy the quorum.
+fn lacks_majority(group: &Value, found: &Value) -> bool {
     let differing = items(&found["differing"]);
     let silent = items(&found["silent"]);
     let voters = items(&group["members"]).iter().filter(|member| member["is_voter"] == true);
     let (others, agreeing): (Vec<_>, Vec<_>) = voters
         .map(|member| &member["host"])
         .partition(|host| differing.contains(host) || silent.contains(host));
-    if differing.is_empty() || agreeing.len() > others.len() {
-        return None;
-    }
-    let cure = if silent.is_empty() {
-        "Fix the program, and restore a new cluster from a backup of the host with the correct \
-         state"
-            .to_owned()
-    } else {
-        format!("Start {}, and repeat this command", named("silent host", silent))
+    !differing.is_empty() && agreeing.len() <= others.len()
+}
+
+/// Returns the error message for differing states. It gives only the guide's first step, because
+/// the later ones depend on the cause, and a restart can erase the only correct state.
+fn advice(group: u64, found: &Value, lacks_majority: bool) -> String {
+    let hosts = named("host", items(&found["differing"]));
+    let undecided =
+        if lacks_majority { ", and no majority agrees: replace nothing yet" } else { "" };
+    let stopped = match items(&found["silent"]) {
+        [] => "",
+        _ => " Copy a stopped member's folder and database before you start it.",
     };
-    let hosts = named("host", differing);
-    let id = id_of(group);
-    Some(format!(
-        "the state differs on {hosts} in group {id}, and no majority agrees: replace nothing yet. \
-         {cure}"
-    ))
+    format!(
+        "the state differs on {hosts} in group {group}{undecided}. Restart nothing, pause a \
+         rollout, and block the clients. If `save` omits a field, read that field out. Then back \
+         up every member: `raftcore backup FOLDER --local --to-folder BACKUP`.{stopped} Equal \
+         states that save different bytes only need `state_digest`. Go on with \"States that \
+         differ\" in the guide (docs/src/host-repairs.md)"
+    )
 }
 
 #[cfg(test)]
@@ -117,18 +118,27 @@ mod tests {
 
     #[test]
     fn verify_advises_no_repair_unless_most_voters_agree_with_each_other() {
-        let message = |voters: u64, differing: &[u64], silent: &[u64]| {
+        let lacks = |voters: u64, differing: &[u64], silent: &[u64]| {
             let member = |host| json!({ "host": host, "is_voter": host <= voters });
             let group = json!({ "group": 1, "members": (1..=7).map(member).collect::<Value>() });
-            without_majority(&group, &json!({ "differing": differing, "silent": silent }))
+            lacks_majority(&group, &json!({ "differing": differing, "silent": silent }))
         };
-        let tie = message(3, &[1, 3], &[2]).unwrap();
-        assert!(
-            tie.ends_with("replace nothing yet. Start silent host 2, and repeat this command"),
-            "{tie}"
-        );
-        assert!(message(5, &[1], &[2, 3]).is_some());
-        assert_eq!([message(3, &[1], &[]), message(5, &[1], &[2])], [None, None]);
-        assert_eq!(message(3, &[], &[2, 3]), None);
+        assert!(lacks(3, &[1, 3], &[2]));
+        assert!(lacks(5, &[1], &[2, 3]));
+        assert_eq!([lacks(3, &[1], &[]), lacks(5, &[1], &[2])], [false, false]);
+        assert!(!lacks(3, &[], &[2, 3]));
+    }
+
+    #[test]
+    fn differing_states_get_the_first_step_with_or_without_a_majority() {
+        for (lacks_majority, silent) in [(false, 0), (false, 1), (true, 0), (true, 1)] {
+            let found = json!({ "differing": [1], "silent": vec![2; silent] });
+            let text = advice(1, &found, lacks_majority);
+            let parts = ["Restart nothing", "omits a field", "--local", "state_digest", "guide"];
+            let places = parts.map(|part| text.find(part));
+            assert!(places[0].is_some() && places.is_sorted(), "{text}");
+            assert_eq!(text.contains("replace nothing yet"), lacks_majority, "{text}");
+            assert_eq!(text.contains("before you start it"), silent > 0, "{text}");
+        }
     }
 }
