@@ -108,7 +108,7 @@ groups:
         for: 1h
         labels: {severity: critical}
         annotations:
-          summary: "The members of group {{ $labels.group }} differ: run raftcore verify"
+          summary: "The members of group {{ $labels.group }} differ: restart nothing, run raftcore verify"
 
       # Request ids expire only when commands are applied, so an idle group's ratio stays high.
       - alert: RaftcoreRequestIdsFill

@@ -257,7 +257,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, group: "2"}
             exp_annotations:
-              summary: "The members of group 2 differ: run raftcore verify"
+              summary: "The members of group 2 differ: restart nothing, run raftcore verify"
 
   - name: request ids fill their table, and then the group becomes idle
     interval: 1m

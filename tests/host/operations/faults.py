@@ -313,6 +313,9 @@ class Faults(Ledger):
 
         wait_until("host 3 to differ", lambda: differing() == [3])
         self.see("verify", self.data(1), code=REFUSED)
+        for host in (1, 2, 3):
+            self.tool("backup", self.data(host), "--local", "--to", self.folder / f"{host}.backup")
+        # The cause is local to host 3. `differing.py` follows the guide's other steps.
         self.replace_disk(3, at=1)
         self.tool("verify", self.data(1))
         self.cured()
