@@ -191,7 +191,7 @@ PARTS = [
     Part("raft-ffi/tests/c/guarding", ci="raft-ffi/tests/c/guarding/run", waits=True),
     Part("tests/host/languages", ci="tests/host/languages/run",
          long="tests/host/languages/run", after=BUILD, waits=True),
-    Part("tests/host/operations", ci="tests/host/operations/run", waits=True),
+    Part("tests/host/operations", ci="tests/host/operations/run", after=BUILD, waits=True),
     Part("examples/core/demo", demo=f"{DEMO} --seed 1", quick=f"{DEMO} --seed 1 --kills 5",
          long=f"{DEMO} --seed 1 --kills 5",
          soak=f"{DEMO} --seed $SEED --kills $((DURATION / 3 + 1))", after=BUILD, waits=True),

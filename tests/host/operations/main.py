@@ -16,7 +16,7 @@ from pathlib import Path
 from processes import OWN_NETWORK
 
 AT_A_TIME = int(os.environ.get("JOBS", "4"))
-MODULES = ("scaling", "lifetime", "founders", "deployment", "faults", "advice")
+MODULES = ("scaling", "lifetime", "founders", "deployment", "faults", "advice", "differing")
 
 
 def names(test: unittest.TestSuite | unittest.TestCase) -> list[str]:

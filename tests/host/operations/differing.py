@@ -1,0 +1,283 @@
+"""Makes the members' states differ, and follows "Repair the group" in the guide, with the commands
+that the page gives. Each test must keep every acknowledged result.
+
+The service gives each order an id. It exists in Go, where it saves a map with `gob`, and on SQLite.
+Its arguments are `FOLDER HOST MEMBERS BUG`. With the bug `random` or `region`, an id is random, or
+depends on the environment. With `omission`, Go's `Save` omits the count from which ids are made.
+With the variable NO_DIGEST, Go has no `StateDigest`.
+
+The service answers the lines `order KEY`, whose key is also the request id, `set KEY ID` and
+`list`. Go also has `count`, `set-count N`, and the read `spoil`, which empties the state.
+"""
+
+import itertools
+import json
+import re
+import shutil
+import sqlite3
+from contextlib import closing
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from processes import wait_until
+from support import REFUSED, ROOT, Case
+
+PAGE = (ROOT / "docs/src/host-repairs.md").read_text()
+STEPS = PAGE.partition("### Repair the group")[2].partition("\n#")[0]
+HOSTS = (1, 2, 3)
+ADDRESSES = {host: f"127.0.0.1:{7100 + host}" for host in HOSTS}
+
+
+def from_guide(verb: str, **values: object) -> list[object]:
+    """Returns the guide's command that has this verb, with values for its words in capitals."""
+    [command] = re.findall(rf"`(raftcore {verb} [^`]+)`", STEPS)
+    members = " ".join(f"--member {host}={address}" for host, address in ADDRESSES.items())
+    words = command.replace("--member HOST=ADDRESS...", members).split()
+    return [values[word] if word.isupper() else word for word in words]
+
+
+class Orders(Case):
+    program: tuple[Path, ...]
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.acknowledged: dict[str, str] = {}
+        self.backups: dict[int, Path] = {}
+        self.numbers = itertools.count()
+
+    # ---- hosts and clients
+
+    def disk(self, host: int) -> Path:
+        """The folder that holds a host's folder and its database."""
+        return self.folder / f"disk-{host}"
+
+    def data(self, host: int) -> Path:
+        return self.disk(host) / "log"
+
+    def launch(self, host: int, bug: str = "none", **env: str) -> None:
+        self.disk(host).mkdir(exist_ok=True)
+        arguments = (self.disk(host), host, json.dumps(ADDRESSES), bug)
+        env["REGION"] = "west" if host == 3 else "east"
+        self.cluster.start(host, *self.program, *arguments, env=env)
+
+    def start(self, *hosts: int, bug: str = "none", **env: str) -> None:
+        for host in hosts:
+            self.launch(host, bug, **env)
+        for host in hosts:
+            self.tool("ready", self.data(host), "--wait")
+
+    def roll(self, *hosts: int, bug: str = "none", **env: str) -> None:
+        for host in hosts:
+            self.tool("wait-safe-to-stop", self.data(host))
+            self.cluster.stop(host)
+            self.start(host, bug=bug, **env)
+
+    def make_leader(self, host: int) -> None:
+        self.tool("leader", "transfer", self.data(host), host)
+
+    def order(self, at: int, count: int = 30) -> None:
+        for number in itertools.islice(self.numbers, count):
+            self.acknowledged[f"key-{number}"] = self.cluster[at].call(f"order key-{number}")
+
+    def state(self, host: int) -> Any:
+        return json.loads(self.cluster[host].call("list"))
+
+    def verify(self) -> Any:
+        """Returns the first comparison in which all running hosts take part."""
+        running = self.cluster.running
+
+        def comparison() -> list[Any]:
+            done = self.execute("raftcore", "verify", self.data(min(running)), "--json")
+            groups = json.loads(done.stdout).get("groups", [])
+            return [it for it in groups if running.keys().isdisjoint(it["silent"])]
+
+        return wait_until("a digest of each running host", comparison)[0]
+
+    def expect_advice(self, differing: list[int], *texts: str) -> None:
+        """Checks whom `verify` names, and that it advises the guide's first command."""
+        self.assertEqual(self.verify()["differing"], differing)
+        done = self.execute("raftcore", "verify", self.data(min(self.cluster.running)))
+        self.assertEqual(done.returncode, REFUSED)
+        backup = from_guide("backup", FOLDER="FOLDER", BACKUP="BACKUP")
+        for text in (" ".join(map(str, backup)), "state_digest", "States that differ", *texts):
+            self.assertIn(text, done.stderr)
+
+    def expect_cure(self) -> None:
+        """Checks that all hosts have every acknowledged result, and stay equal after new orders."""
+        for host in HOSTS:
+            self.order(at=host, count=1)
+        self.assertEqual(len(set(self.acknowledged.values())), len(self.acknowledged))
+        for host in HOSTS:
+            self.assertEqual(self.state(host), self.acknowledged)
+        self.assertEqual(self.verify()["differing"], [])
+
+    # ---- the guide's steps
+
+    def back_up(self, *hosts: int) -> None:
+        """Step 1. Repeats a backup that is behind."""
+        index: int = self.verify()["index"]
+
+        def is_complete(host: int) -> bool:
+            path = self.backups[host] = self.folder / f"backup-{next(self.numbers)}"
+            printed = self.must(*from_guide("backup", FOLDER=self.data(host), BACKUP=path))
+            header, row = (line.split() for line in printed.lower().splitlines())
+            return int(row[header.index("index")]) >= index
+
+        for host in hosts:
+            wait_until(f"a backup of host {host} at {index}", partial(is_complete, host))
+
+    def copy_and_start(self, host: int, bug: str) -> Path:
+        """Step 1 for a stopped member. Returns the copy."""
+        copy = Path(shutil.copytree(self.disk(host), self.folder / f"copy-{host}"))
+        self.start(host, bug=bug)
+        self.back_up(host)
+        return copy
+
+    def move_aside(self, *hosts: int) -> None:
+        self.cluster.stop(*hosts)
+        for host in hosts:
+            self.disk(host).rename(self.folder / f"aside-{host}")
+
+    def restore(self, right: int) -> None:
+        """Step 3."""
+        self.move_aside(*HOSTS)
+        restore = from_guide("restore", FOLDER=self.data(1), BACKUP=self.backups[right], HOST=1)
+        self.must(*restore, "--yes")
+        self.start(*HOSTS)
+
+    def replace_leader(self, host: int, successor: int) -> None:
+        """Step 4."""
+        self.must(*from_guide("leader transfer", FOLDER=self.data(host), HOST=successor))
+        self.move_aside(host)
+        self.launch(host)
+        add = ("members", "add", self.data(successor), host, ADDRESSES[host], "--wait")
+        status = ("status", self.data(successor))
+        wait_until("the advice to add the host", lambda: "members add" in self.tool(*status))
+        self.must("raftcore", *add)
+
+    # ---- cases for both programs
+
+    def right_member_in_minority_and_one_stopped(self) -> None:
+        self.start(*HOSTS, bug="region")
+        self.make_leader(1)
+        self.order(at=3)
+        self.cluster.kill(2)
+        self.order(at=3)
+        self.expect_advice([1, 3], "replace nothing yet", "before you start it")
+        self.back_up(1, 3)
+        self.copy_and_start(2, bug="region")
+        self.expect_advice([3])
+        self.restore(right=3)
+        self.expect_cure()
+
+    def clients_of_several_members(self) -> None:
+        self.start(*HOSTS, bug="random")
+        self.order(at=1, count=5)
+        of_other = dict(self.acknowledged)
+        self.order(at=2)
+        self.expect_advice([1, 2, 3], "replace nothing yet")
+        self.back_up(*HOSTS)
+        read_out, chosen = self.state(1), self.state(2)
+        self.restore(right=2)
+        for key, id in of_other.items():
+            self.assertNotEqual(chosen[key], id)
+            self.assertEqual(self.cluster[1].call(f"order {key}"), chosen[key])
+            self.cluster[1].call(f"set {key} {read_out[key]}")
+        self.expect_cure()
+
+
+class Go(Orders):
+    program = (ROOT / "target/operations/orders-go",)
+
+    def test_false_alarm_ends_with_the_rollout_of_a_digest(self) -> None:
+        self.start(*HOSTS, NO_DIGEST="1")
+        self.order(at=1)
+        self.roll(3)
+        self.expect_advice([1, 2, 3])
+        self.back_up(*HOSTS)
+        self.roll(2, 1)
+        self.expect_cure()
+
+    def test_random_ids_behind_a_false_alarm_survive_the_rollout_and_the_restore(self) -> None:
+        self.start(*HOSTS, bug="random", NO_DIGEST="1")
+        self.order(at=2)
+        self.expect_advice([1, 2, 3])
+        self.back_up(*HOSTS)
+        self.roll(*HOSTS, bug="random")
+        self.expect_advice([1, 2, 3])
+        self.restore(right=2)
+        self.expect_cure()
+
+    def test_right_member_in_the_minority_is_restored(self) -> None:
+        self.right_member_in_minority_and_one_stopped()
+
+    def test_results_of_another_member_are_written_back(self) -> None:
+        self.clients_of_several_members()
+
+    def test_leader_whose_read_changed_the_state_gets_a_new_disk(self) -> None:
+        self.start(*HOSTS)
+        self.make_leader(3)
+        self.order(at=1)
+        self.cluster[3].call("spoil")
+        self.expect_advice([3])
+        self.back_up(*HOSTS)
+        self.replace_leader(3, successor=1)
+        self.expect_cure()
+
+    def test_field_that_save_omits_is_read_out_and_written_back(self) -> None:
+        self.start(*HOSTS, bug="omission")
+        self.order(at=3)
+        self.tool("snapshot", self.data(3))
+        self.roll(3, bug="omission")
+        self.order(at=1)
+        self.expect_advice([3], "read that field out")
+        count = self.cluster[1].call("count")
+        self.back_up(*HOSTS)
+        self.restore(right=1)
+        self.assertEqual(self.cluster[1].call("count"), "0")
+        self.cluster[1].call(f"set-count {count}")
+        self.expect_cure()
+
+
+class Sqlite(Orders):
+    program = (ROOT / "target/python-env/bin/python", Path(__file__).with_name("orders_sqlite.py"))
+
+    def test_right_member_in_the_minority_is_restored(self) -> None:
+        self.right_member_in_minority_and_one_stopped()
+
+    def test_results_of_another_member_are_written_back(self) -> None:
+        self.clients_of_several_members()
+
+    def test_stopped_member_that_gets_a_snapshot_keeps_its_results_in_the_copy(self) -> None:
+        self.start(*HOSTS, bug="random")
+        self.order(at=3, count=5)
+        self.cluster.stop(3)
+        # After two snapshots, a member no longer has the entries that host 3 lacks.
+        self.order(at=1)
+        for host in (1, 2):
+            self.state(host)
+            self.tool("snapshot", self.data(host))
+        self.order(at=1)
+        self.expect_advice([1, 2], "before you start it")
+        self.back_up(1, 2)
+        copy = self.copy_and_start(3, bug="random")
+        self.assertNotEqual(self.state(3)["key-0"], self.acknowledged["key-0"])
+        self.restore(right=1)
+        with closing(sqlite3.connect(copy / "orders.sqlite")) as db:
+            for key, id in db.execute("SELECT * FROM orders"):
+                self.cluster[1].call(f"set {key} {id}")
+        self.expect_cure()
+
+    def test_leader_whose_file_was_edited_gets_a_new_disk(self) -> None:
+        self.start(*HOSTS)
+        self.order(at=3)
+        self.cluster.stop(3)
+        with closing(sqlite3.connect(self.disk(3) / "orders.sqlite")) as db, db:
+            db.execute("DELETE FROM orders")
+        self.start(3)
+        self.make_leader(3)
+        self.expect_advice([3])
+        self.back_up(*HOSTS)
+        self.replace_leader(3, successor=1)
+        self.expect_cure()

@@ -1,0 +1,7 @@
+module github.com/raftcore/raftcore/tests/host/operations/orders-go
+
+go 1.26
+
+require github.com/raftcore/raftcore/bindings/go v0.1.8
+
+replace github.com/raftcore/raftcore/bindings/go => ../../../../bindings/go
