@@ -172,16 +172,16 @@ typedef void (*raftcore_apply_many_fn)(void *user_data,
 /// acknowledged before the query was made.
 typedef void (*raftcore_read_fn)(void *user_data, raftcore_slice query, raftcore_output *answer);
 
-/// Writes the state machine's whole state, or the copy that its freeze callback returned, to
-/// output. Any status other than RAFTCORE_OK means failure, and the host tries again later.
+/// Writes the state machine's whole state, or a point-in-time copy of it, to output. Any status
+/// other than RAFTCORE_OK means failure, and the host tries again later.
 typedef raftcore_status (*raftcore_save_fn)(void *user_data, raftcore_output *output);
 
 /// Replaces the whole state by one that was saved, on this member or another. Any status other than
 /// RAFTCORE_OK stops this member.
 typedef raftcore_status (*raftcore_restore_fn)(void *user_data, raftcore_input *input);
 
-/// Returns a point-in-time copy of the state, which save_frozen writes to a snapshot while further
-/// commands are applied. Returns NULL if no cheap copy can be made at the moment.
+/// Returns a point-in-time copy of the state, which save_frozen writes while further commands are
+/// applied. Returns NULL if no cheap copy can be made at the moment.
 typedef void *(*raftcore_freeze_fn)(void *user_data);
 
 /// Makes the effects of all applied commands durable in one transaction, and stores the argument
@@ -234,12 +234,13 @@ typedef struct raftcore_state_machine {
     raftcore_apply_many_fn apply_many;
     /// Returns a point-in-time copy of the state, which save_frozen then writes to a snapshot.
     raftcore_freeze_fn freeze;
-    /// Writes a snapshot from the copy of the state that the freeze callback returned. It receives
-    /// that copy as its user_data, and runs on another thread, concurrently with the other
-    /// callbacks.
+    /// Writes a copy of the state that freeze or freeze_digest returned. It receives that copy as
+    /// its user_data, and runs on another thread, concurrently with the other callbacks and with
+    /// its own calls for other copies.
     raftcore_save_fn save_frozen;
-    /// Frees a copy of the state that freeze returned. The callback receives that copy as its
-    /// user_data.
+    /// Frees a copy of the state that freeze or freeze_digest returned, and receives that copy as
+    /// its user_data. It is called exactly once for each copy, even if the copy was never written,
+    /// and can run concurrently with the other callbacks.
     raftcore_finalizer_fn free_frozen;
     /// Commits the changes of a state machine that has its own durable storage. Only this function
     /// may make changes durable: after a crash, the stored state must not include any command
@@ -267,6 +268,17 @@ typedef struct raftcore_state_machine {
     uint32_t machine_version;
     /// Reserved; must be zero.
     uint32_t reserved;
+    /// Like freeze, but for raftcore_group_verify, so that commands need not wait for a digest. For
+    /// this copy, save_frozen must write the bytes that state_digest would write now, or else those
+    /// of save. So a program without state_digest can set this field to its freeze callback, and
+    /// any other records in the copy which bytes to write. The host never uses freeze for a digest
+    /// by itself. If the result is NULL, the host calls state_digest or save. If this callback or
+    /// save_frozen fails, this member reports no digest, and keeps running.
+    ///
+    /// Up to 16 of these copies can be alive beside the snapshot's, so this suits only copies that
+    /// share memory with the state. Closing the group or the host makes the writes of save_frozen
+    /// fail, and waits until it returns. Since 0.1.8.
+    raftcore_freeze_fn freeze_digest;
 } raftcore_state_machine;
 
 /* ------------------------------------------------------------------------------------------------
@@ -280,9 +292,10 @@ typedef struct raftcore_state_machine {
 /// Marks the running state machine function as failed, regardless of its return value. reason is
 /// the error message, and is copied. Call this from inside the failing function, on the same
 /// thread. It is allowed in apply_many, read, save, restore, freeze, save_frozen, persist,
-/// persisted, on_deadline, on_version and state_digest, and in a raftcore_reader_fn, a
-/// raftcore_sink_fn or a raftcore_source_fn. Anywhere else the call fails with RAFTCORE_ERR_MISUSE.
-/// In particular, apply cannot use it: apply must write its error message to its `answer` argument.
+/// persisted, on_deadline, on_version, state_digest and freeze_digest, and in a raftcore_reader_fn,
+/// a raftcore_sink_fn or a raftcore_source_fn. Anywhere else the call fails with
+/// RAFTCORE_ERR_MISUSE. In particular, apply cannot use it: apply must write its error message to
+/// its `answer` argument.
 ///
 /// If the read callback fails, the caller of the read gets RAFTCORE_ERR_REJECTED and the reason,
 /// and the member keeps running. If freeze fails, the host reports a warning and uses save for the
@@ -1319,7 +1332,7 @@ typedef struct raftcore_verification {
     /// The hosts whose state digest differs from the most common digest. If several digests are
     /// equally common, all hosts that reported a digest.
     raftcore_ids differing;
-    /// The hosts that reported no digest: they are down, stopped or behind, or state_digest has
+    /// The hosts that reported no digest: they are down, stopped or behind, or their digest has
     /// failed.
     raftcore_ids silent;
 } raftcore_verification;
@@ -1332,7 +1345,8 @@ typedef void (*raftcore_verification_fn)(void *user_data,
 
 /// Compares the members' states at the same log index, using their state_digest callbacks, and
 /// writes a pointer to the result to out. The caller owns the result and frees it with
-/// raftcore_verification_destroy. A member applies no commands while it computes its digest.
+/// raftcore_verification_destroy. A member applies no commands while it computes its digest, unless
+/// its state machine has freeze_digest.
 ///
 /// The call waits for timeout_ms at most; 0 selects the host's default timeout. Members that have
 /// reported no digest by then are listed in raftcore_verification.silent. Fails with
@@ -1813,7 +1827,7 @@ void raftcore_binding_report_failed_task(raftcore_group *group, uint64_t term);
 
 #define RAFTCORE_STATE_MACHINE_INIT \
     {sizeof(raftcore_state_machine), NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, \
-     NULL, NULL, NULL, NULL, NULL, NULL, 0, 0}
+     NULL, NULL, NULL, NULL, NULL, NULL, 0, 0, NULL}
 #define RAFTCORE_HOST_OPTIONS_INIT \
     {sizeof(raftcore_host_options), 0, NULL, 0, NULL, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, NULL, \
      NULL, 0, 0, NULL, NULL, NULL, 0, 0, NULL RAFTCORE_UNUSED, RAFTCORE_SLICE_INIT, 0, 0, 0, 0, \

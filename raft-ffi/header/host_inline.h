@@ -8,7 +8,7 @@
 
 #define RAFTCORE_STATE_MACHINE_INIT \
     {sizeof(raftcore_state_machine), NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, \
-     NULL, NULL, NULL, NULL, NULL, NULL, 0, 0}
+     NULL, NULL, NULL, NULL, NULL, NULL, 0, 0, NULL}
 #define RAFTCORE_HOST_OPTIONS_INIT \
     {sizeof(raftcore_host_options), 0, NULL, 0, NULL, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, NULL, \
      NULL, 0, 0, NULL, NULL, NULL, 0, 0, NULL RAFTCORE_UNUSED, RAFTCORE_SLICE_INIT, 0, 0, 0, 0, \

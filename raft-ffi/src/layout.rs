@@ -160,7 +160,7 @@ fn host_layouts() -> Vec<Layout> {
         raftcore_state_machine {
             struct_size, user_data, apply, read, save, restore, finalizer, apply_many, freeze,
             save_frozen, free_frozen, persist, persisted, next_deadline, on_deadline, on_version,
-            state_digest, machine_version, reserved,
+            state_digest, machine_version, reserved, freeze_digest,
         }
         raftcore_event {
             struct_size, kind, reserved, group, host, number, hosts, learners, text,

@@ -29,9 +29,10 @@ thread_local! {
 /// Marks the running state machine function as failed, regardless of its return value. reason is
 /// the error message, and is copied. Call this from inside the failing function, on the same
 /// thread. It is allowed in apply_many, read, save, restore, freeze, save_frozen, persist,
-/// persisted, on_deadline, on_version and state_digest, and in a raftcore_reader_fn, a
-/// raftcore_sink_fn or a raftcore_source_fn. Anywhere else the call fails with RAFTCORE_ERR_MISUSE.
-/// In particular, apply cannot use it: apply must write its error message to its `answer` argument.
+/// persisted, on_deadline, on_version, state_digest and freeze_digest, and in a raftcore_reader_fn,
+/// a raftcore_sink_fn or a raftcore_source_fn. Anywhere else the call fails with
+/// RAFTCORE_ERR_MISUSE. In particular, apply cannot use it: apply must write its error message to
+/// its `answer` argument.
 ///
 /// If the read callback fails, the caller of the read gets RAFTCORE_ERR_REJECTED and the reason,
 /// and the member keeps running. If freeze fails, the host reports a warning and uses save for the

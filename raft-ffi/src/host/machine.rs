@@ -108,8 +108,8 @@ pub type raftcore_read_fn = Option<
     ),
 >;
 
-/// Writes the state machine's whole state, or the copy that its freeze callback returned, to
-/// output. Any status other than RAFTCORE_OK means failure, and the host tries again later.
+/// Writes the state machine's whole state, or a point-in-time copy of it, to output. Any status
+/// other than RAFTCORE_OK means failure, and the host tries again later.
 pub type raftcore_save_fn = Option<
     unsafe extern "C-unwind" fn(
         user_data: *mut c_void,
@@ -126,8 +126,8 @@ pub type raftcore_restore_fn = Option<
     ) -> raftcore_status,
 >;
 
-/// Returns a point-in-time copy of the state, which save_frozen writes to a snapshot while further
-/// commands are applied. Returns NULL if no cheap copy can be made at the moment.
+/// Returns a point-in-time copy of the state, which save_frozen writes while further commands are
+/// applied. Returns NULL if no cheap copy can be made at the moment.
 pub type raftcore_freeze_fn =
     Option<unsafe extern "C-unwind" fn(user_data: *mut c_void) -> *mut c_void>;
 
@@ -192,12 +192,13 @@ pub struct raftcore_state_machine {
     pub apply_many: raftcore_apply_many_fn,
     /// Returns a point-in-time copy of the state, which save_frozen then writes to a snapshot.
     pub freeze: raftcore_freeze_fn,
-    /// Writes a snapshot from the copy of the state that the freeze callback returned. It receives
-    /// that copy as its user_data, and runs on another thread, concurrently with the other
-    /// callbacks.
+    /// Writes a copy of the state that freeze or freeze_digest returned. It receives that copy as
+    /// its user_data, and runs on another thread, concurrently with the other callbacks and with
+    /// its own calls for other copies.
     pub save_frozen: raftcore_save_fn,
-    /// Frees a copy of the state that freeze returned. The callback receives that copy as its
-    /// user_data.
+    /// Frees a copy of the state that freeze or freeze_digest returned, and receives that copy as
+    /// its user_data. It is called exactly once for each copy, even if the copy was never written,
+    /// and can run concurrently with the other callbacks.
     pub free_frozen: raftcore_finalizer_fn,
     /// Commits the changes of a state machine that has its own durable storage. Only this function
     /// may make changes durable: after a crash, the stored state must not include any command
@@ -225,6 +226,17 @@ pub struct raftcore_state_machine {
     pub machine_version: u32,
     /// Reserved; must be zero.
     pub reserved: u32,
+    /// Like freeze, but for raftcore_group_verify, so that commands need not wait for a digest. For
+    /// this copy, save_frozen must write the bytes that state_digest would write now, or else those
+    /// of save. So a program without state_digest can set this field to its freeze callback, and
+    /// any other records in the copy which bytes to write. The host never uses freeze for a digest
+    /// by itself. If the result is NULL, the host calls state_digest or save. If this callback or
+    /// save_frozen fails, this member reports no digest, and keeps running.
+    ///
+    /// Up to 16 of these copies can be alive beside the snapshot's, so this suits only copies that
+    /// share memory with the state. Closing the group or the host makes the writes of save_frozen
+    /// fail, and waits until it returns. Since 0.1.8.
+    pub freeze_digest: raftcore_freeze_fn,
 }
 
 sized!(raftcore_state_machine since next_deadline);
@@ -250,6 +262,7 @@ impl raftcore_state_machine {
         state_digest: None,
         machine_version: 0,
         reserved: 0,
+        freeze_digest: None,
     };
 }
 
@@ -274,15 +287,13 @@ impl Machine {
         // From here on, dropping `machine` calls the finalizer, also on every error path.
         let machine = Self { table, has_freeze_failed: Cell::new(false) };
         sized::reserved(table.reserved)?;
+        let makes_copies = table.freeze.is_some() || table.freeze_digest.is_some();
         let has_frozen_functions = table.save_frozen.is_some() && table.free_frozen.is_some();
         let missing = [
             ("machine->apply", table.apply.is_none() && table.apply_many.is_none()),
             ("machine->save", table.save.is_none()),
             ("machine->restore", table.restore.is_none()),
-            (
-                "machine->save_frozen or free_frozen",
-                table.freeze.is_some() && !has_frozen_functions,
-            ),
+            ("machine->save_frozen or free_frozen", makes_copies && !has_frozen_functions),
             ("machine->persisted", table.persist.is_some() && table.persisted.is_none()),
             ("machine->on_deadline", table.next_deadline.is_some() && table.on_deadline.is_none()),
         ];
@@ -290,6 +301,22 @@ impl Machine {
             Some((name, _)) => Err(Failure::null(name)),
             None => Ok(machine),
         }
+    }
+
+    /// Calls `freeze` or `freeze_digest`, and returns a function that writes the copy.
+    fn take_copy(&self, name: &str, freeze: raftcore_freeze_fn) -> io::Result<Option<Frozen>> {
+        let Some(freeze) = freeze else { return Ok(None) };
+        let mut taken = std::ptr::null_mut();
+        let outcome = call_fallible(name, || {
+            // SAFETY: the application supplied the callback and its user_data.
+            taken = unsafe { freeze(self.table.user_data) };
+            RAFTCORE_OK
+        });
+        // A callback that has failed may still have returned a copy, which must be freed.
+        let (save, free) = (self.table.save_frozen, self.table.free_frozen);
+        let frozen = (!taken.is_null()).then(|| FrozenState { pointer: taken, save, free });
+        outcome?;
+        Ok(frozen.map(|frozen| -> Frozen { Box::new(move |out| frozen.save(out)) }))
     }
 
     /// Applies a batch of commands with a single call of `apply_many`.
@@ -481,23 +508,16 @@ impl StateMachine for Machine {
     }
 
     fn freeze(&self) -> Option<Frozen> {
-        let freeze = self.table.freeze.filter(|_| !self.has_freeze_failed.take())?;
-        let mut taken = std::ptr::null_mut();
-        let outcome = call_fallible("freeze", || {
-            // SAFETY: the application supplied the callback and its user_data.
-            taken = unsafe { freeze(self.table.user_data) };
-            RAFTCORE_OK
-        });
-        let (save, free) = (self.table.save_frozen, self.table.free_frozen);
-        let frozen = (!taken.is_null()).then(|| FrozenState { pointer: taken, save, free });
-        if let Err(error) = outcome {
-            // Return a snapshot writer that fails with the error from `freeze`. The host then
-            // reports the failed snapshot and tries again.
+        let freeze = self.table.freeze.filter(|_| !self.has_freeze_failed.take());
+        self.take_copy("freeze", freeze).unwrap_or_else(|error| {
             self.has_freeze_failed.set(true);
-            return Some(Box::new(move |_| Err(error)));
-        }
-        let frozen = frozen?;
-        Some(Box::new(move |out| frozen.save(out)))
+            Some(failing_copy(error))
+        })
+    }
+
+    fn freeze_digest(&self) -> Option<Frozen> {
+        let copy = self.take_copy("freeze_digest", self.table.freeze_digest);
+        copy.unwrap_or_else(|error| Some(failing_copy(error)))
     }
 
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
@@ -517,7 +537,13 @@ impl StateMachine for Machine {
     }
 }
 
-/// The point-in-time copy of the state that `freeze` returned.
+/// Stands in for a copy that could not be made. The host learns of the error when it writes the
+/// copy, so only that snapshot or digest fails.
+fn failing_copy(error: io::Error) -> Frozen {
+    Box::new(move |_| Err(error))
+}
+
+/// A point-in-time copy of the state that `freeze` or `freeze_digest` returned.
 struct FrozenState {
     pointer: *mut c_void,
     save: raftcore_save_fn,

@@ -32,7 +32,7 @@ pub struct raftcore_verification {
     /// The hosts whose state digest differs from the most common digest. If several digests are
     /// equally common, all hosts that reported a digest.
     pub differing: raftcore_ids,
-    /// The hosts that reported no digest: they are down, stopped or behind, or state_digest has
+    /// The hosts that reported no digest: they are down, stopped or behind, or their digest has
     /// failed.
     pub silent: raftcore_ids,
 }
@@ -62,7 +62,8 @@ pub type raftcore_verification_fn = Option<
 
 /// Compares the members' states at the same log index, using their state_digest callbacks, and
 /// writes a pointer to the result to out. The caller owns the result and frees it with
-/// raftcore_verification_destroy. A member applies no commands while it computes its digest.
+/// raftcore_verification_destroy. A member applies no commands while it computes its digest, unless
+/// its state machine has freeze_digest.
 ///
 /// The call waits for timeout_ms at most; 0 selects the host's default timeout. Members that have
 /// reported no digest by then are listed in raftcore_verification.silent. Fails with

@@ -1,5 +1,5 @@
 /* The simulation test kit must accept a correct state machine, and must report a state machine
- * whose `restore` omits a field. */
+ * whose `restore` omits a field, or whose copy for a digest is not frozen. */
 #include "check.h"
 
 #include <raftcore_host.h>
@@ -134,6 +134,61 @@ static void manually_injected_faults_take_effect(void)
     raftcore_simulation_destroy(simulation);
 }
 
+/* Unless is_shared is set, a copy points to its own frozen counter, and not to the live one. */
+struct copy {
+    struct counter frozen, *written;
+};
+
+static int is_shared, copies;
+
+static void *freeze(void *user_data)
+{
+    struct copy *copy = malloc(sizeof *copy);
+    CHECK(copy != NULL);
+    copy->frozen = *(struct counter *)user_data;
+    copy->written = is_shared ? user_data : &copy->frozen;
+    copies++;
+    return copy;
+}
+
+static raftcore_status save_frozen(void *copy, raftcore_output *output)
+{
+    return save(((struct copy *)copy)->written, output);
+}
+
+static void free_frozen(void *copy)
+{
+    copies--;
+    free(copy);
+}
+
+static const raftcore_state_machine *make_freezing(void *user_data, uint64_t member)
+{
+    static raftcore_state_machine table;
+    table = *make_machine(user_data, member);
+    table.freeze_digest = freeze;
+    table.save_frozen = save_frozen;
+    table.free_frozen = free_frozen;
+    return &table;
+}
+
+static void only_a_copy_that_is_not_frozen_is_reported(void)
+{
+    for (is_shared = 0; is_shared <= 1; is_shared++) {
+        raftcore_simulation_options options = RAFTCORE_SIMULATION_OPTIONS_INIT;
+        options.make_machine = make_freezing;
+        options.digest = describe; /* The copy must match `save`, and not this digest. */
+        raftcore_simulation *simulation;
+        raftcore_error why = RAFTCORE_ERROR_INIT;
+        CHECK(raftcore_simulation_create(&options, &simulation, NULL) == RAFTCORE_OK);
+        CHECK_EQ(raftcore_simulation_run(simulation, 20, client, NULL, &why),
+                 is_shared ? RAFTCORE_ERR_CANNOT_CONTINUE : RAFTCORE_OK);
+        CHECK(!is_shared || strstr(why.message, "freeze_digest") != NULL);
+        raftcore_simulation_destroy(simulation);
+        CHECK_EQ(copies, 0);
+    }
+}
+
 static const raftcore_state_machine *make_nothing(void *user_data, uint64_t member)
 {
     (void)user_data, (void)member;
@@ -176,6 +231,7 @@ int main(void)
     members_agree_under_faults();
     field_lost_in_restore_is_reported_with_its_command();
     manually_injected_faults_take_effect();
+    only_a_copy_that_is_not_frozen_is_reported();
     wrong_calls_are_refused();
     CHECK(living == 0);
     return 0;

@@ -1290,7 +1290,7 @@
         <var-decl name='reserved' type-id='type-id-14' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_state_machine' size-in-bits='1152' is-struct='yes' visibility='default' id='type-id-105'>
+    <class-decl name='raftcore_state_machine' size-in-bits='1216' is-struct='yes' visibility='default' id='type-id-105'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -1347,6 +1347,9 @@
       </data-member>
       <data-member access='public' layout-offset-in-bits='1120'>
         <var-decl name='reserved' type-id='type-id-14' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='1152'>
+        <var-decl name='freeze_digest' type-id='type-id-110' visibility='default'/>
       </data-member>
     </class-decl>
     <class-decl name='raftcore_storage_callbacks' size-in-bits='576' is-struct='yes' visibility='default' id='type-id-115'>
