@@ -159,6 +159,7 @@ template <class Machine> void check_functions() noexcept
     RAFTCORE_CHECK_FUNCTION(machine_version);
     RAFTCORE_CHECK_FUNCTION(on_version);
     RAFTCORE_CHECK_FUNCTION(state_digest);
+    RAFTCORE_CHECK_FUNCTION(freeze_digest);
     warn_of_unpaired("on_deadline", on_deadline, "next_deadline", next_deadline);
     warn_of_half_durable(persist, persisted, is_durable);
     reported_kinds = std::array{persist, persisted, is_durable};

@@ -95,7 +95,8 @@ void catching(Act act, [[maybe_unused]] Report report) noexcept
 /// If a state machine function throws, the exception's message is reported. An exception from
 /// `read` goes to the caller, as RAFTCORE_ERR_REJECTED. After an exception from `save`, `freeze` or
 /// the function that `freeze` returned, the snapshot is retried later. After an exception from
-/// `state_digest`, this member reports no digest. Any other exception stops this member.
+/// `state_digest`, `freeze_digest` or the function that it returned, this member reports no digest.
+/// Any other exception stops this member.
 ///
 /// Views and streams passed to a state machine function are valid until that function returns. Use
 /// a new state machine each time a group is opened. Reusing one prints a warning on standard error.
@@ -167,6 +168,17 @@ public:
     /// this method returns no value, the host hashes the output of `save` instead. That hash can
     /// differ for equal states if the state has an unordered container.
     virtual std::optional<std::string> state_digest() const { return {}; }
+    /// Like `freeze`, but for group::verify, so that commands need not wait for a digest. The
+    /// returned function runs on another thread, and writes the bytes that `state_digest` would
+    /// return now, or else those of `save`. So a class without `state_digest` can return
+    /// `freeze()`; the host never does that by itself. If the function is empty, the host calls
+    /// `state_digest` or `save`.
+    ///
+    /// Up to 16 of these copies can be alive beside the snapshot's, so this suits only copies that
+    /// share memory with the state. The host may destroy a function without calling it. Closing the
+    /// group or the host makes the function's writes fail, and waits until it returns. The stream
+    /// shows the failure when it is flushed, or its buffer of 4 KiB is full.
+    virtual std::function<void(std::ostream &)> freeze_digest() const { return {}; }
 
 private:
     friend void detail::claim(state_machine &, uint64_t) noexcept;
@@ -247,13 +259,16 @@ public:
         out.save = save;
         out.restore = restore;
         out.finalizer = [](void *it) noexcept { delete static_cast<machine_adapter *>(it); };
-        out.freeze = freeze;
+        out.freeze = freeze<&state_machine::freeze>;
         out.save_frozen = save_frozen;
         out.free_frozen = [](void *it) noexcept { delete static_cast<frozen_state *>(it); };
         out.next_deadline = next_deadline;
         out.on_deadline = on_deadline;
         out.on_version = on_version;
         out.state_digest = state_digest;
+        // A shared library before 0.1.8 refuses a table that sets this field.
+        if (raftcore_version_number() >= 1008)
+            out.freeze_digest = freeze<&state_machine::freeze_digest>;
         out.machine_version = self->machine_->machine_version();
         if (self->machine_->is_durable()) {
             out.persist = persist;
@@ -369,11 +384,11 @@ private:
             of(it).restore(in);
         });
     }
-    static void *freeze(void *it) noexcept
+    template <frozen_state (state_machine::*take)() const> static void *freeze(void *it) noexcept
     {
         frozen_state *kept = nullptr;
         guarded([&] {
-            if (frozen_state taken = of(it).freeze()) kept = new frozen_state(std::move(taken));
+            if (frozen_state taken = (of(it).*take)()) kept = new frozen_state(std::move(taken));
         });
         return kept;
     }

@@ -455,6 +455,7 @@ template <class Act> static std::string warnings_of(Act act)
 #pragma GCC diagnostic ignored "-Woverloaded-virtual"
 struct mistaken : list {
     uint32_t machine_version() { return 2; } // Missing `const`: overrides nothing.
+    std::function<void(std::ostream &)> freeze_digest() { return {}; }
     void persist(std::string_view) noexcept override {}
 };
 #pragma GCC diagnostic pop
@@ -475,6 +476,7 @@ static void misdeclared_state_machine_gets_a_warning(const temporary &root)
         raftcore::simulation<mistaken>::create({/* seed */ 7}, make).ignore();
     });
     CHECK(said.find("machine_version is ignored") != std::string::npos);
+    CHECK(said.find("freeze_digest is ignored") != std::string::npos);
     CHECK(said.find("persist is never called: override is_durable") != std::string::npos);
     CHECK(said.find("has persist but no persisted") != std::string::npos);
 }
