@@ -103,8 +103,8 @@ type Options struct {
 	DisableControl bool
 	// SingleThread runs all state machines and their read functions on one OS thread for as long as
 	// the host is open. They can then share data without a lock, and use a C library that is bound
-	// to a thread. A slow state machine delays all groups. OnEvent callbacks and background
-	// snapshot writes (see [Freezer]) still run on other threads.
+	// to a thread. A slow state machine delays all groups. OnEvent callbacks and the functions
+	// that a [Freezer] or [DigestFreezer] returns still run on other threads.
 	SingleThread bool
 	// VerifyInterval is how often the host compares the members' states with [Group.Verify]. A
 	// member checks once after it has started, and a leader after each interval in which commands

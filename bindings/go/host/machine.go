@@ -19,9 +19,9 @@ import (
 // The host calls a state machine's methods one at a time, but the state machines of different
 // groups can run concurrently. Inside these methods, calls on the host fail with [ErrMisuse],
 // except calls that return a [Pending]. A panic counts as an error, and is logged with its stack. A
-// state machine may also implement [Querier], [Batcher], [Freezer], [Durable], [Timed], [Versioned]
-// and [Digester]. The host logs a warning if it ignores such an optional method because of a wrong
-// signature or receiver.
+// state machine may also implement [Querier], [Batcher], [Freezer], [Durable], [Timed],
+// [Versioned], [Digester] and [DigestFreezer]. The host logs a warning if it ignores such an
+// optional method because of a wrong signature or receiver.
 //
 // State machine methods run on the host's threads, where [runtime.Goexit] ends the whole process.
 // So a test must not call t.Fatal, t.FailNow or t.Skip in these methods: use t.Error, or return an
@@ -144,6 +144,22 @@ type Digester interface {
 	// StateDigest returns bytes that are equal for equal states. After an error this member reports
 	// no digest, and keeps running.
 	StateDigest() ([]byte, error)
+}
+
+// DigestFreezer is a [StateMachine] that can keep applying commands while its digest for
+// [Group.Verify] is being computed. Up to 16 of its copies can be alive beside the snapshot's, so
+// it suits only copies that share memory with the state.
+type DigestFreezer interface {
+	// FreezeDigest captures a point-in-time copy of the state, and returns a function that writes
+	// the bytes that StateDigest would return now, or else those of Save. So a state machine that
+	// is no [Digester] can return the result of its Freeze; the host never does that by itself. If
+	// FreezeDigest returns nil, the host calls StateDigest or Save.
+	//
+	// The host calls the function on another goroutine, or drops it without a call. Closing the
+	// group or the host makes the function's writes fail, and waits until it returns. The writer
+	// has a buffer of 64 KiB, so a write fails only once that is full. After an error or a panic,
+	// this member reports no digest, and keeps running.
+	FreezeDigest() func(io.Writer) error
 }
 
 // adapter adapts a StateMachine to the interface that package capi expects.
@@ -340,6 +356,13 @@ func (a adapter) HasStateDigest() bool {
 }
 
 func (a adapter) StateDigest() ([]byte, error) { return a.program().(Digester).StateDigest() }
+
+func (a adapter) FreezeDigest() func(io.Writer) error {
+	if freezer, ok := a.program().(DigestFreezer); ok {
+		return freezer.FreezeDigest()
+	}
+	return nil
+}
 
 // deadlineMicros converts a timer's deadline to microseconds since 1970. It rounds up, so that
 // OnDeadline never gets a time before the deadline.

@@ -50,6 +50,7 @@ var optional = []struct {
 	{reflect.TypeFor[Timed](), []string{"NextDeadline() time.Time", "OnDeadline(host.At) error"}},
 	{reflect.TypeFor[Versioned](), []string{"MachineVersion() uint32", "OnVersion(uint32) error"}},
 	{reflect.TypeFor[Digester](), []string{"StateDigest() ([]byte, error)"}},
+	{reflect.TypeFor[DigestFreezer](), []string{"FreezeDigest() func(io.Writer) error"}},
 	{reflect.TypeFor[CodecChooser](), []string{"Codec() host.Codec"}},
 }
 
@@ -68,6 +69,7 @@ func addOptionalNames(names map[string]bool, t reflect.Type) {
 	add(t.MethodByName("MachineVersion"))
 	add(t.MethodByName("OnVersion"))
 	add(t.MethodByName("StateDigest"))
+	add(t.MethodByName("FreezeDigest"))
 	add(t.MethodByName("Codec"))
 }
 

@@ -19,14 +19,15 @@ func (stateless) Restore(io.Reader) error          { return nil }
 // signature. Others lack a required partner: for example, it has Persist but not Persisted.
 type mistaken struct{ stateless }
 
-func (mistaken) Query(string) string     { return "" }
-func (mistaken) ApplyMany([]Command)     {}
-func (mistaken) Freeze() func(io.Writer) { return nil }
-func (mistaken) Persist([]byte) error    { return nil }
-func (mistaken) NextDeadline() time.Time { return time.Time{} }
-func (mistaken) OnDeadline(At)           {}
-func (mistaken) MachineVersion() uint32  { return 2 }
-func (mistaken) StateDigest() []byte     { return nil }
+func (mistaken) Query(string) string         { return "" }
+func (mistaken) ApplyMany([]Command)         {}
+func (mistaken) Freeze() func(io.Writer)     { return nil }
+func (mistaken) Persist([]byte) error        { return nil }
+func (mistaken) NextDeadline() time.Time     { return time.Time{} }
+func (mistaken) OnDeadline(At)               {}
+func (mistaken) MachineVersion() uint32      { return 2 }
+func (mistaken) StateDigest() []byte         { return nil }
+func (mistaken) FreezeDigest() func() []byte { return nil }
 
 type byPointer struct{ stateless }
 
@@ -56,7 +57,7 @@ func TestWarningAboutAnIgnoredOptionalMethodExplainsTheFix(t *testing.T) {
 	for _, wanted := range []string{
 		"Query is ignored", "Freeze is ignored", "Persist is ignored", "MachineVersion is ignored",
 		"ApplyMany is ignored, because host.mistaken does not implement",
-		"give it StateDigest() ([]byte, error)",
+		"give it StateDigest() ([]byte, error)", "give it FreezeDigest() func(io.Writer) error",
 		"OnDeadline is ignored, because host.mistaken does not implement host.Timed: " +
 			"give it NextDeadline() time.Time and OnDeadline(host.At) error",
 		"host.byPointer does not implement host.Digester: pass a pointer",

@@ -40,10 +40,10 @@ type Verification struct {
 }
 
 // Verify compares digests of the members' states at one position in the log: see [Digester]. A
-// member applies no commands while it computes its digest. Verify waits for the digests for three
-// quarters of the time until ctx's deadline. If ctx has no deadline, it waits for
-// [Options.Timeout]. A member that has returned no digest by then is listed in
-// [Verification.Silent].
+// member applies no commands while it computes its digest, unless its state machine is a
+// [DigestFreezer]. Verify waits for the digests for three quarters of the time until ctx's
+// deadline. If ctx has no deadline, it waits for [Options.Timeout]. A member that has returned no
+// digest by then is listed in [Verification.Silent].
 func (g *Group) Verify(ctx context.Context) (Verification, error) {
 	return wait(ctx, g.host, func() *Pending[Verification] { return g.VerifyAsync(ctx) })
 }

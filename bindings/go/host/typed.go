@@ -11,7 +11,8 @@ import (
 
 // TypedMachine is a [StateMachine] whose commands have the type C and whose results have the type
 // R. Commands and results are encoded as JSON, unless the machine implements [CodecChooser]. The
-// machine may also implement [Freezer], [Durable], [Timed], [Versioned] and [Digester].
+// machine may also implement [Freezer], [Durable], [Timed], [Versioned], [Digester] and
+// [DigestFreezer].
 //
 // A member stops if it cannot decode a committed command. Rejecting the command instead would let
 // members with old and new application versions diverge.

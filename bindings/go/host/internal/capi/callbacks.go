@@ -63,6 +63,8 @@ type Machine interface {
 	OnVersion(version uint32) error
 	HasStateDigest() bool
 	StateDigest() ([]byte, error)
+	// FreezeDigest is like Freeze, but its function writes the digest.
+	FreezeDigest() func(io.Writer) error
 	// Logger receives the panics of the other methods.
 	Logger() *slog.Logger
 }
@@ -241,10 +243,21 @@ func raftcoreHostRestore(machine C.uint64_t, from *C.raftcore_input) C.int32_t {
 }
 
 //export raftcoreHostFreeze
-func raftcoreHostFreeze(machine C.uint64_t) (frozen C.uint64_t) {
+func raftcoreHostFreeze(machine C.uint64_t) C.uint64_t {
 	r := replicaOf(machine)
+	return r.takeCopy(r.Freeze)
+}
+
+//export raftcoreHostFreezeDigest
+func raftcoreHostFreezeDigest(machine C.uint64_t) C.uint64_t {
+	r := replicaOf(machine)
+	return r.takeCopy(r.FreezeDigest)
+}
+
+// takeCopy returns a handle for raftcoreHostSaveFrozen, or 0 if freeze has made no copy.
+func (r *replica) takeCopy(freeze func() func(io.Writer) error) (frozen C.uint64_t) {
 	run(r.Logger(), func() error {
-		if write := r.Freeze(); write != nil {
+		if write := freeze(); write != nil {
 			save := func(to *C.raftcore_output) C.int32_t { return r.save(to, write) }
 			frozen = C.uint64_t(cgo.NewHandle(save))
 		}

@@ -12,6 +12,7 @@ extern raftcore_slice raftcoreHostQuery(uint64_t machine, uint8_t *query, size_t
 extern int32_t raftcoreHostSave(uint64_t machine, raftcore_output *output);
 extern int32_t raftcoreHostRestore(uint64_t machine, raftcore_input *input);
 extern uint64_t raftcoreHostFreeze(uint64_t machine);
+extern uint64_t raftcoreHostFreezeDigest(uint64_t machine);
 extern int32_t raftcoreHostSaveFrozen(uint64_t frozen, raftcore_output *output);
 extern int32_t raftcoreHostPersist(uint64_t machine, uint8_t *mark, size_t len);
 extern int32_t raftcoreHostPersisted(uint64_t machine, raftcore_output *mark);
@@ -271,6 +272,14 @@ static void *freeze(void *user_data)
     return frozen;
 }
 
+static void *freeze_digest(void *user_data)
+{
+    inside++;
+    void *frozen = (void *)(uintptr_t)raftcoreHostFreezeDigest(HANDLE(user_data));
+    inside--;
+    return frozen;
+}
+
 static raftcore_status save_frozen(void *frozen, raftcore_output *output)
 {
     inside++;
@@ -371,6 +380,8 @@ void rh_set_machine(raftcore_state_machine *table, uint64_t machine, int32_t is_
     table->free_frozen = release;
     table->on_version = on_version;
     if (has_digest) table->state_digest = state_digest;
+    /* A shared library before 0.1.8 refuses a table that sets this field. */
+    if (raftcore_version_number() >= 1008) table->freeze_digest = freeze_digest;
     if (is_durable) {
         table->persist = persist;
         table->persisted = persisted;
