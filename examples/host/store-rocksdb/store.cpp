@@ -142,7 +142,7 @@ std::string store::persisted()
 }
 // ANCHOR_END: persisted
 
-// ---- Snapshots. The host calls `persist` before `save` and `freeze`, so `pending_` is empty.
+// ---- Snapshots and digests. The host calls `persist` before each, so `pending_` is empty.
 
 void store::save(std::ostream &out) const { write_data(nullptr, out); }
 

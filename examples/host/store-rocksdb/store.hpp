@@ -26,6 +26,8 @@ public:
 
     void save(std::ostream &out) const override;
     std::function<void(std::ostream &)> freeze() const override;
+    /// The digest is that of `save`, and RocksDB's snapshots are cheap enough to hold many at once.
+    std::function<void(std::ostream &)> freeze_digest() const override { return freeze(); }
     void restore(std::istream &in) override;
 
 private:

@@ -60,7 +60,7 @@ bool members_agree(uint64_t seed)
     return false;
 }
 
-// The kit does not find a `freeze` that takes no snapshot of the database, so test that directly.
+// The kit checks only the copies of `freeze_digest`, so test `freeze` directly.
 bool a_frozen_copy_omits_later_commands()
 {
     remove_databases();
