@@ -400,7 +400,8 @@ impl StateMachine for Observed {
     fn freeze_digest(&self) -> Option<Frozen> {
         let frozen = FrozenDigest::take(self.subject.machine(), self.index)?;
         let digest = self.state_digest().transpose()?;
-        let (member, referee) = (self.member, Arc::clone(&self.referee));
+        let member = self.member;
+        let referee = Arc::clone(&self.referee);
         Some(Box::new(move |out| {
             if !is_digest_abandoned() {
                 frozen.check(member, &referee);
