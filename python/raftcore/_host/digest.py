@@ -2,6 +2,7 @@
 
 A value is serialized to a string, with sets and dicts sorted. Long parts are replaced by their
 hashes. Members with different releases compare these digests, so the format must not change.
+For speed, `src/host/digest.rs` writes the same format for plain values without cycles.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from enum import Enum
 from pathlib import PurePath
 from typing import Any
 
-from .native import _check_digest_is_wanted
+from .native import _check_digest_is_wanted, _plain_text
 from .saving import saved_state
 from .state_machine import StateMachine
 from .typed.codec import Codec
@@ -26,6 +27,8 @@ from .typed.parts import (
 )
 
 _LONGEST_TEXT = 100
+# A nested native walk takes more of the thread's stack than Python's, so deeper ones are not begun.
+_MAX_NATIVE_WALKS = 8
 
 
 def digest_of(machine: StateMachine) -> bytes | None:
@@ -70,6 +73,7 @@ class _Tree:
         # Maps the `id()` of each value to the value and its serialized string. The string is None
         # while the value is being serialized. Holding the value keeps Python from reusing its id.
         self._known: dict[int, tuple[object, str | None]] = {}
+        self._native_walks = 0
 
     def text(self, value: Any) -> str:
         _check_digest_is_wanted()
@@ -91,7 +95,12 @@ class _Tree:
                 raise _Cycle(f"a {type(value).__qualname__} contains itself")
             return known[1]
         self._known[id(value)] = (value, None)
-        text = self._contents(value)
+        if type(value) in _CONTAINERS and self._native_walks < _MAX_NATIVE_WALKS:
+            self._native_walks += 1
+            text = _plain_text(value, self.text, self._known)
+            self._native_walks -= 1
+        else:
+            text = self._contents(value)
         self._known[id(value)] = (value, text)
         return text
 

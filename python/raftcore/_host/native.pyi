@@ -38,6 +38,7 @@ __all__ = [
     "_encode",
     "_encode_state",
     "_is_in_callback",
+    "_plain_text",
     "_restore_backup",
     "inspect_survivor",
     "recover_lost_quorum",
@@ -65,6 +66,9 @@ class _Writable(Protocol):
 def _before_exit() -> None: ...
 def _is_in_callback() -> bool: ...
 def _check_digest_is_wanted() -> None: ...
+def _plain_text(
+    value: object, other: Callable[[Any], str], known: dict[int, tuple[object, str | None]]
+) -> str: ...
 def _encode(value: object) -> bytes: ...
 def _encode_state(
     state: object, format_version: int | None = None, codec: Codec | None = None

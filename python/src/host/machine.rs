@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use pyo3::exceptions::{PyOSError, PyTypeError};
+use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 use raftcore_host::{ApplyError, At as Place, Frozen, StateMachine, binding};
@@ -488,15 +488,6 @@ fn write_from(
             written.map(drop).map_err(|error| io::Error::other(report(py, group, &error)))
         })
     })
-}
-
-/// Raises OSError if this thread computes a digest that the host has abandoned.
-#[pyfunction]
-pub(crate) fn _check_digest_is_wanted() -> PyResult<()> {
-    if binding::is_digest_abandoned() {
-        return Err(PyOSError::new_err("`verify` does not need this digest any more"));
-    }
-    Ok(())
 }
 
 /// Calls a function of `raftcore/_host/state_machine.py`.
