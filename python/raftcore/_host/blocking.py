@@ -111,7 +111,8 @@ class Host:
 
     With `single_thread`, the same thread runs all state machines and read functions until the host
     closes. They can then share objects and use `threading.local`, but a slow call delays all
-    groups. Other threads still run `on_event` and the snapshot writer returned by `freeze`.
+    groups. Other threads still run `on_event`, and the functions returned by `freeze` and
+    `freeze_digest`.
 
     `segment_bytes` (default 16 MiB) is the size of each log file. `reserve_bytes` (16 MiB) is the
     space reserved for when the disk is full. `memory_bytes` (64 MiB) is the size of the cache of

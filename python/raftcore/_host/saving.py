@@ -13,6 +13,8 @@ import io
 import sys
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
 
+from .native import _check_digest_is_wanted
+
 # Do not import `typing` at run time: it is slow to import.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -79,8 +81,18 @@ def _is_stub_without_state(machine: _Machine) -> bool:
 def write_snapshot(write: Callable[[BinaryIO], object], native: _SnapshotOutput) -> None:
     """Call `write` with a file for the snapshot, then close the file. `write` is the state
     machine's `save_to`, or the function that its `freeze` returned."""
-    raw = _Output(native)
-    file = io.BufferedWriter(raw, _BUFFER_BYTES)
+    _write(write, _Output(native), io.BufferedWriter)
+
+
+def write_digest(write: Callable[[BinaryIO], object], native: _SnapshotOutput) -> None:
+    """Like `write_snapshot`, for the function that `freeze_digest` returned."""
+    _write(write, _Output(native), _DigestFile)
+
+
+def _write(
+    write: Callable[[BinaryIO], object], raw: _Output, kind: Callable[[_Output, int], BinaryIO]
+) -> None:
+    file = kind(raw, _BUFFER_BYTES)
     try:
         result = write_and_flush(write, file)
         # Closing the file flushes its buffer.
@@ -179,3 +191,12 @@ class _Output(io.RawIOBase):
     def write(self, data: Buffer, /) -> int:
         self.is_empty = False
         return self._native.write(data)
+
+
+class _DigestFile(io.BufferedWriter):
+    """Fails the first write after the host has abandoned the digest. A slow function could take
+    long to fill the buffer, and `close` waits for it."""
+
+    def write(self, data: Buffer, /) -> int:
+        _check_digest_is_wanted()
+        return super().write(data)

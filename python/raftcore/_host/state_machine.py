@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from types import FunctionType
+
 from .._functions import check_not_async, check_not_generator
 from .native import _decode, _encode_state
 from .saving import check_has_run, saved_state
@@ -153,6 +155,25 @@ class StateMachine:
         """
         return None
 
+    def freeze_digest(self) -> Callable[[BinaryIO], object] | None:
+        """Take a point-in-time copy of the state for `Group.verify`. Another thread computes the
+        digest from the copy, while the host continues to apply commands.
+
+        Return a function that writes to a file the bytes that `state_digest` would return now, or
+        else those that `save_to` would write. So the class needs `save_to`, or a `state_digest`
+        that returns `bytes`; one with neither method is refused. Without `state_digest`, you can
+        return `self.freeze()`. The host never does that by itself. Return None to let commands wait
+        for this digest.
+
+        16 copies can be alive beside the snapshot's, so this method suits only copies that share
+        memory with the state. Writes to the file raise OSError once the digest is not needed any
+        more, as after `close`. No exception stops the member: one from this method counts as None,
+        and after one from the function the member reports no digest.
+
+        A `sqlite.Database` takes its own copies, and does not use this method.
+        """
+        return None
+
     def _raftcore_apply(self, command: Any, at: At) -> Any:
         return self.apply(command, at)
 
@@ -204,6 +225,19 @@ def has_timers(machine: StateMachine) -> bool:
         text = "%s has no timers, because it has no method %s"
         logging.getLogger("raftcore").warning(text, kind.__qualname__, missing[0])
     return not missing
+
+
+def has_freeze_digest(machine: StateMachine) -> bool:
+    """Whether the state machine implements `freeze_digest`. An application that predates this
+    method may use its name for data, a replicated method, or a method that needs arguments."""
+    if not overrides(machine, "freeze_digest"):
+        return False
+    if "freeze_digest" in vars(machine):
+        return callable(machine.freeze_digest)
+    method: Any = type(machine).freeze_digest
+    if isinstance(method, FunctionType):
+        return method.__code__.co_argcount - len(method.__defaults__ or ()) <= 1
+    return callable(method)
 
 
 def log_failure(error: BaseException, text: str = "the state machine failed") -> None:
@@ -292,3 +326,20 @@ def check(machine: object) -> None:
         # `freeze` written as a generator only makes the snapshot fail, and loses no data.
         if name not in ("save", "save_to", "freeze"):
             check_not_generator(f"{kind.__qualname__}.{name}", getattr(machine, name))
+    if has_freeze_digest(machine):
+        _check_freeze_digest(machine)
+
+
+def _check_freeze_digest(machine: StateMachine) -> None:
+    name = f"{type(machine).__qualname__}.freeze_digest"
+    if machine._raftcore_is_sqlite:
+        log_warning(f"{name} is never called, because a Database takes its own copies")
+        return
+    check_not_async(name, machine.freeze_digest)
+    check_not_generator(name, machine.freeze_digest)
+    # The digest of what `save` returns has a private format, which no program can write.
+    if type(machine).save_to is StateMachine.save_to and not overrides(machine, "state_digest"):
+        raise TypeError(
+            f"{name} must write the bytes that members compare, but the class does not define "
+            "them: implement `save_to`, or a `state_digest` that returns bytes"
+        )

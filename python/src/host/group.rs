@@ -325,7 +325,7 @@ impl Group {
     }
 
     /// Compares the members' states at the same log index. Commands wait while a member computes
-    /// the digest of its state: see `StateMachine.state_digest`.
+    /// the digest of its state: see `StateMachine.state_digest` and `StateMachine.freeze_digest`.
     #[pyo3(signature = (*, timeout=None))]
     fn verify(&self, py: Python<'_>, timeout: Timeout<'_, '_>) -> Returned {
         let group = self.handle(timeout)?;

@@ -63,6 +63,7 @@ pub(super) struct Machine {
     /// Whether the last batch took [`LONG_BATCH`] or longer.
     is_busy: bool,
     has_timers: bool,
+    has_freeze_digest: bool,
     is_sqlite: bool,
     /// For an SQLite database: whether it asks for checks on a host without `verify_interval`.
     pub(super) verifies_by_default: Option<Arc<binding::Wish>>,
@@ -99,6 +100,7 @@ impl Machine {
         let apply = object.getattr(if is_sqlite { "_raftcore_apply" } else { "apply" })?;
         let apply = ForkSafe::new(apply.unbind());
         let has_timers = in_python(object.py(), "has_timers", object)?.is_truthy()?;
+        let has_freeze_digest = in_python(object.py(), "has_freeze_digest", object)?.is_truthy()?;
         let supported = in_python(object.py(), "supported_version", object)?.extract()?;
         shared.values.use_codec_of(object)?;
         shared.set_object(Some(object.clone().unbind()));
@@ -112,6 +114,7 @@ impl Machine {
             turn: Turn::default(),
             is_busy: false,
             has_timers,
+            has_freeze_digest,
             is_sqlite,
             verifies_by_default: is_sqlite.then(Arc::default),
             requests_persist: Cell::new(false),
@@ -222,6 +225,23 @@ impl Machine {
             })?;
         }
         Ok(!has_failed)
+    }
+
+    /// Calls `method`, which copies the state. See [`write_from`] for `writer`.
+    fn frozen(&self, method: &str, writer: &'static str) -> Option<Frozen> {
+        let version = self.shared.format_version();
+        let frozen = attached(version, |py| match self.object.call_method0(py, method) {
+            Ok(frozen) => Ok((!frozen.is_none(py)).then(|| ForkSafe::new(frozen))),
+            // An exception is only logged. The member keeps running, and does without a copy.
+            Err(error) => {
+                report(py, self.group, &error);
+                Ok(None)
+            }
+        });
+        let (write, group) = (frozen.ok()??, self.group);
+        Some(Box::new(move |out| {
+            write_from(out, writer, group, version, |py| Ok(write.bind(py).clone()))
+        }))
     }
 
     /// Runs `act` on the Python state machine. If `act` raises an exception, this member stops.
@@ -356,7 +376,7 @@ impl StateMachine for Machine {
     }
 
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
-        write_from(out, self.group, self.shared.format_version(), |py| {
+        write_from(out, "write_snapshot", self.group, self.shared.format_version(), |py| {
             self.object.bind(py).getattr("save_to")
         })
     }
@@ -373,18 +393,7 @@ impl StateMachine for Machine {
     }
 
     fn freeze(&self) -> Option<Frozen> {
-        let version = self.shared.format_version();
-        let frozen = attached(version, |py| match self.object.call_method0(py, "freeze") {
-            Ok(frozen) => Ok((!frozen.is_none(py)).then(|| ForkSafe::new(frozen))),
-            // An exception from `freeze` is only logged. The member keeps running, and takes this
-            // snapshot with `save`.
-            Err(error) => {
-                report(py, self.group, &error);
-                Ok(None)
-            }
-        });
-        let (write, group) = (frozen.ok()??, self.group);
-        Some(Box::new(move |out| write_from(out, group, version, |py| Ok(write.bind(py).clone()))))
+        self.frozen("freeze", "write_snapshot")
     }
 
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
@@ -443,7 +452,7 @@ impl StateMachine for Machine {
 
     fn freeze_digest(&self) -> Option<Frozen> {
         if !self.is_sqlite {
-            return None;
+            return self.has_freeze_digest.then(|| self.frozen("freeze_digest", "write_digest"))?;
         }
         // After an exception, the host calls `state_digest`, which reports a lasting cause.
         let frozen = call_back(|py| {
@@ -472,10 +481,11 @@ impl StateMachine for Machine {
     }
 }
 
-/// Writes a snapshot to `out`. The closure `write` returns the Python function that saves the
-/// state. That function is called with a Python file object that wraps `out`.
+/// Writes a state to `out`. The closure `write` returns the Python function that saves the
+/// state. `writer`, a function of `raftcore/_host/saving.py`, calls it with a file that wraps `out`.
 fn write_from(
     out: &mut dyn Write,
+    writer: &str,
     group: Option<u64>,
     format_version: u32,
     write: impl FnOnce(Python<'_>) -> PyResult<Bound<'_, PyAny>>,
@@ -483,7 +493,7 @@ fn write_from(
     _SnapshotOutput::lend(out, |file| {
         attached(format_version, |py| {
             let written = write(py).and_then(|write| {
-                py.import("raftcore._host.saving")?.call_method1("write_snapshot", (write, file))
+                py.import("raftcore._host.saving")?.call_method1(writer, (write, file))
             });
             written.map(drop).map_err(|error| io::Error::other(report(py, group, &error)))
         })

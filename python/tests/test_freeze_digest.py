@@ -1,0 +1,210 @@
+"""Tests `StateMachine.freeze_digest`, on hosts and in the test kit."""
+
+import asyncio
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+
+import pytest
+from conftest import Jobs, free_addresses, watched
+from sqlite_support import Scripted
+
+import raftcore as raft
+from raftcore import aio
+from raftcore.codecs import MsgspecCodec
+
+
+class Streamed(Jobs):
+    def save_to(self, file):
+        self.freeze()(file)
+
+    def restore_from(self, file):
+        self.jobs = file.read().decode().split()
+
+    def freeze(self):
+        copy = list(self.jobs)
+        return lambda file: file.write(" ".join(copy).encode())
+
+
+class Digested(Jobs):
+    def state_digest(self):
+        return repr(self.jobs).encode()
+
+
+@dataclass
+class Job:
+    name: str
+
+
+class Typed(Digested, codec=MsgspecCodec(Job)):
+    def apply(self, command, at):
+        return super().apply(Job(command), at)
+
+
+class Replicated(raft.ReplicatedObject):
+    def __init__(self):
+        self.jobs = []
+
+    @raft.replicated
+    def add(self, job):
+        self.jobs.append(job)
+
+    def state_digest(self):
+        return repr(self.jobs).encode()
+
+
+def copy_of(machine):
+    data = machine.state_digest()
+    return machine.freeze() if data is None else lambda file: file.write(data)
+
+
+def freezing(base, freeze_digest=copy_of):
+    return type("Freezing", (base,), {"freeze_digest": freeze_digest})
+
+
+@contextmanager
+def groups_of(folder, *machines):
+    members = free_addresses(len(machines))
+    with ExitStack() as stack:
+        hosts = [
+            stack.enter_context(raft.Host(folder / str(id), id=id, members=members))
+            for id in members
+        ]
+        yield [host.group(machine) for host, machine in zip(hosts, machines, strict=True)]
+
+
+def fail(_):
+    raise ZeroDivisionError("on purpose")
+
+
+@pytest.mark.parametrize("base", [Streamed, Digested, Typed, Replicated])
+def test_commands_pass_a_frozen_digest_that_equals_the_direct_one(tmp_path, base):
+    began, may_write = threading.Event(), threading.Event()
+
+    def freeze_digest(self):
+        write = copy_of(self)
+        return lambda file: (began.set(), may_write.wait(120), write(file))
+
+    command = ("add", ("a",), {}) if base is Replicated else "a"
+    machines = freezing(base, freeze_digest)(), base()
+    with groups_of(tmp_path, *machines) as (group, _), ThreadPoolExecutor() as pool:
+        group.propose(command, timeout=120)
+        verification = pool.submit(group.verify, timeout=120)
+        assert began.wait(60)
+        group.propose(command, timeout=60)
+        may_write.set()
+        assert (verification.result().differing, verification.result().silent) == ((), ())
+
+
+def test_frozen_digest_with_other_bytes_differs_with_asyncio(tmp_path):
+    wrong = freezing(Digested, lambda _: lambda file: file.write(b"other"))
+    members = free_addresses(2)
+
+    async def verify():
+        async with (
+            aio.Host(tmp_path / "1", id=1, members=members) as first,
+            aio.Host(tmp_path / "2", id=2, members=members) as second,
+        ):
+            group, _ = await first.group(wrong()), await second.group(Digested())
+            return await group.verify(timeout=120)
+
+    assert asyncio.run(verify()).differing == (1, 2)
+
+
+def test_freeze_is_not_used_for_a_digest(tmp_path, caplog):
+    kind = type("Kind", (Digested,), {"freeze": fail})
+    with groups_of(tmp_path, kind()) as (group,):
+        assert not group.verify(timeout=120).silent
+    assert "on purpose" not in caplog.text
+
+
+@pytest.mark.parametrize("method", [fail, lambda _: None], ids=["raises", "returns None"])
+def test_member_without_a_copy_reports_the_direct_digest(tmp_path, caplog, method):
+    with groups_of(tmp_path, freezing(Digested, method)(), Digested()) as (group, _):
+        found = group.verify(timeout=120)
+    assert (found.differing, found.silent) == ((), ())
+    assert ("on purpose" in caplog.text) == (method is fail)
+
+
+@pytest.mark.parametrize(
+    ("write", "logged"), [(fail, "on purpose"), (lambda _: b"returned", "wrote nothing")]
+)
+def test_failing_function_does_not_stop_the_member(tmp_path, caplog, write, logged):
+    with groups_of(tmp_path, freezing(Digested, lambda _: write)()) as (group,):
+        assert group.verify(timeout=120).silent == (1,)
+        assert group.propose("a", timeout=120) == 1
+    assert logged in caplog.text
+
+
+def test_close_ends_a_function_that_writes_little(tmp_path, caplog):
+    began, may_end, errors = threading.Event(), threading.Event(), []
+
+    def write(file):
+        began.set()
+        try:
+            while not may_end.is_set():
+                file.write(b"x")
+                time.sleep(0.01)
+        except OSError as error:
+            errors.append(error)
+            raise
+
+    options = {"members": free_addresses(2), "verify_interval": 60}
+    with (
+        raft.Host(tmp_path / "1", id=1, **options) as first,
+        raft.Host(tmp_path / "2", id=2, **options) as second,
+    ):
+        try:
+            first.group(Digested())
+            second.group(freezing(Digested, lambda _: write)())
+            assert began.wait(120)
+            watched(second.close)
+        finally:
+            may_end.set()
+    assert errors and "failed" not in caplog.text
+
+
+async def awaited(_):
+    pass
+
+
+def generated(_):
+    yield
+
+
+@pytest.mark.parametrize(
+    ("kind", "message"),
+    [
+        (freezing(Jobs), "implement `save_to`, or a `state_digest` that returns bytes"),
+        (freezing(raft.ReplicatedObject), "implement `save_to`"),
+        (freezing(Digested, awaited), "cannot be `async def`"),
+        (freezing(Digested, generated), "contains `yield`"),
+    ],
+)
+def test_class_whose_copy_cannot_work_is_refused(tmp_path, kind, message):
+    with pytest.raises(TypeError, match=message), groups_of(tmp_path, kind()):
+        pass
+
+
+@pytest.mark.parametrize(
+    "kind",
+    [
+        freezing(Jobs, True),
+        freezing(Jobs, property(fail)),
+        freezing(Jobs, lambda self, user: None),
+        freezing(raft.ReplicatedObject, raft.replicated(fail)),
+    ],
+    ids=["data", "property", "arguments", "replicated"],
+)
+def test_older_program_may_use_the_name_for_something_else(tmp_path, caplog, kind):
+    with groups_of(tmp_path, kind()) as (group,):
+        assert not group.verify(timeout=120).silent
+    assert "failed" not in caplog.text
+
+
+def test_database_warns_and_keeps_its_own_copies(tmp_path, caplog):
+    with groups_of(tmp_path, freezing(Scripted, fail)(tmp_path / "db")) as (group,):
+        assert not group.verify(timeout=120).silent
+    assert "freeze_digest is never called" in caplog.text and "on purpose" not in caplog.text
