@@ -160,6 +160,14 @@ def test_scalars_have_the_released_digest():
         assert encoded([value], None) == released()([value], None), ascii(value)
 
 
+def test_floats_with_few_fractional_bits_have_the_released_digest():
+    """Many of them lie exactly between two shortest decimals."""
+    draw = random.Random(0)
+    for bits in range(1, 54):
+        value = [draw.randint(-(2**bits), 2**bits) / 2**shift for shift in [*range(30)] * 10]
+        assert encoded(value, None) == released()(value, None), value
+
+
 @pytest.mark.parametrize("letter", ["a", "ä", "\U00020000"])
 def test_texts_near_the_limit_for_hashing_have_the_released_digest(letter):
     for length in range(85, 100):

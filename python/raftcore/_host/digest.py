@@ -70,9 +70,11 @@ class _Tree:
 
     def __init__(self, codec: Codec | None, attributes: Attributes = _attributes) -> None:
         self._codec, self._attributes = codec, attributes
-        # Maps the `id()` of each value to the value and its serialized string. The string is None
-        # while the value is being serialized. Holding the value keeps Python from reusing its id.
-        self._known: dict[int, tuple[object, str | None]] = {}
+        # Maps the `id()` of each value to its serialized string. The string is None while the value
+        # is being serialized.
+        self._known: dict[int, str | None] = {}
+        # Holding the values keeps Python from reusing their ids.
+        self._kept: list[object] = []
         self._native_walks = 0
 
     def text(self, value: Any) -> str:
@@ -90,18 +92,19 @@ class _Tree:
         return self._compound(value)
 
     def _compound(self, value: Any) -> str:
-        if (known := self._known.get(id(value))) is not None:
-            if known[1] is None:
+        if id(value) in self._known:
+            if (known := self._known[id(value)]) is None:
                 raise _Cycle(f"a {type(value).__qualname__} contains itself")
-            return known[1]
-        self._known[id(value)] = (value, None)
+            return known
+        self._known[id(value)] = None
+        self._kept.append(value)
         if type(value) in _CONTAINERS and self._native_walks < _MAX_NATIVE_WALKS:
             self._native_walks += 1
-            text = _plain_text(value, self.text, self._known)
+            text = _plain_text(value, self.text, self._known, self._kept)
             self._native_walks -= 1
         else:
             text = self._contents(value)
-        self._known[id(value)] = (value, text)
+        self._known[id(value)] = text
         return text
 
     def _contents(self, value: Any) -> str:

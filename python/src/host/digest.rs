@@ -2,6 +2,7 @@
 //!
 //! `raftcore/_host/digest.py` defines the format, which must not change, and serializes all other
 //! values. The walk keeps its own stack, so that a deep value cannot overflow the thread's stack.
+#![allow(unsafe_code, reason = "PyO3 has no safe function for the reference count")]
 
 use std::fmt::Write;
 
@@ -10,6 +11,7 @@ use pyo3::prelude::*;
 use pyo3::types::{
     PyBool, PyBytes, PyDict, PyFloat, PyFrozenSet, PyInt, PyList, PySet, PyString, PyTuple,
 };
+use pyo3::{PyTypeInfo, ffi};
 use raftcore_host::binding;
 use ring::digest::{SHA256, digest};
 
@@ -17,7 +19,6 @@ use ring::digest::{SHA256, digest};
 const LONGEST_TEXT: usize = 100;
 /// The walk returns to the interpreter whenever it has written this many bytes.
 const PAUSE_BYTES: usize = 1 << 16;
-const HEX: &[u8; 16] = b"0123456789abcdef";
 
 type Value<'py> = Bound<'py, PyAny>;
 
@@ -30,37 +31,41 @@ pub(crate) fn _check_digest_is_wanted() -> PyResult<()> {
     Ok(())
 }
 
-/// Returns the text of an exact list, tuple, dict, set or frozenset. `other` is `_Tree.text`, and
-/// `known` is `_Tree._known`.
+/// Returns the text of an exact list, tuple, dict, set or frozenset. The other arguments are the
+/// attributes `text`, `_known` and `_kept` of a `_Tree`.
 #[pyfunction]
 pub(crate) fn _plain_text<'py>(
     value: &Value<'py>,
     other: &Value<'py>,
     known: &Bound<'py, PyDict>,
+    kept: &Bound<'py, PyList>,
 ) -> PyResult<String> {
     let (mut out, mut written) = (String::new(), 0);
-    let mut stack = Vec::from_iter(Container::open(value, false)?);
+    let mut stack = Vec::from_iter(Container::open(value, None)?);
     while let Some(top) = stack.last_mut() {
         let before = out.len();
         let Some(item) = top.next_item(&mut out) else {
             let text = top.close(&mut out);
-            if let Some(value) = &top.shared {
-                known.set_item(value.as_ptr().addr(), (value, text))?;
-            }
-            written += text.len();
+            top.id.map_or(Ok(()), |id| known.set_item(id, text))?;
             stack.pop();
             continue;
         };
-        if !write_scalar(&item, &mut out)? {
-            let (is_shared, id) = (may_be_shared(&item), item.as_ptr().addr());
-            let is_known = is_shared && known.contains(id)?;
-            match if is_known { None } else { Container::open(&item, is_shared)? } {
-                Some(container) if is_shared => {
-                    known.set_item(id, (&item, None::<&str>))?;
-                    stack.push(container);
+        if !write_scalar(&item, &mut out) {
+            // `known` is costly, and omits an item that only its parent and the walk refer to.
+            // SAFETY: `item` keeps the object alive.
+            let id = (unsafe { ffi::Py_REFCNT(item.as_ptr()) } > 2).then(|| item.as_ptr().addr());
+            if let Some(text) = id.map_or(Ok(None), |id| known.get_item(id))? {
+                // An item without a text contains itself, for which `other` raises.
+                let text = if text.is_none() { other.call1((item,))? } else { text };
+                out.push_str(text.extract()?);
+            } else if let Some(container) = Container::open(&item, id)? {
+                if let Some(id) = id {
+                    known.set_item(id, None::<&str>)?;
+                    kept.append(item)?;
                 }
-                Some(container) => stack.push(container),
-                None => out.push_str(other.call1((item,))?.cast::<PyString>()?.to_str()?),
+                stack.push(container);
+            } else {
+                out.push_str(other.call1((item,))?.extract()?);
             }
         }
         written += 1 + out.len() - before;
@@ -74,14 +79,6 @@ pub(crate) fn _plain_text<'py>(
     Ok(out)
 }
 
-/// Whether the walk can meet `item` again. If only its parent and the walk refer to it, it needs no
-/// entry in `known`, which would cost more than its text.
-#[allow(unsafe_code, reason = "PyO3 has no safe function for the reference count")]
-fn may_be_shared(item: &Value<'_>) -> bool {
-    // SAFETY: `item` keeps the object alive, and this thread is attached to the interpreter.
-    unsafe { pyo3::ffi::Py_REFCNT(item.as_ptr()) > 2 }
-}
-
 /// A container whose items are being written to the end of the output.
 struct Container<'py> {
     label: &'static str,
@@ -90,30 +87,25 @@ struct Container<'py> {
     items: std::vec::IntoIter<Value<'py>>,
     /// Where each written item, or pair of a dict, starts in the output.
     starts: Vec<usize>,
-    /// The container itself, if its text belongs in `known`.
-    shared: Option<Value<'py>>,
+    /// The container's key in `known`, if it is shared.
+    id: Option<usize>,
 }
 
 impl<'py> Container<'py> {
     /// Returns `None` if `value` is not exactly one of the plain containers.
-    fn open(value: &Value<'py>, is_shared: bool) -> PyResult<Option<Self>> {
+    fn open(value: &Value<'py>, id: Option<usize>) -> PyResult<Option<Self>> {
         let (label, items) = if let Ok(dict) = value.cast_exact::<PyDict>() {
-            let mut items = Vec::with_capacity(2 * dict.len());
-            dict.iter().for_each(|(key, item)| items.extend([key, item]));
-            ("dict", items)
+            ("dict", dict.iter().flat_map(<[_; 2]>::from).collect::<Vec<_>>())
         } else if let Ok(list) = value.cast_exact::<PyList>() {
             ("list", list.iter().collect())
         } else if let Ok(tuple) = value.cast_exact::<PyTuple>() {
             ("tuple", tuple.iter().collect())
-        } else if value.is_exact_instance_of::<PySet>()
-            || value.is_exact_instance_of::<PyFrozenSet>()
-        {
+        } else if PySet::is_exact_type_of(value) || PyFrozenSet::is_exact_type_of(value) {
             ("set", value.try_iter()?.collect::<PyResult<_>>()?)
         } else {
             return Ok(None);
         };
-        let (starts, shared) = (Vec::with_capacity(items.len()), is_shared.then(|| value.clone()));
-        Ok(Some(Self { label, items: items.into_iter(), starts, shared }))
+        Ok(Some(Self { label, items: items.into_iter(), starts: Vec::new(), id }))
     }
 
     fn next_item(&mut self, out: &mut String) -> Option<Value<'py>> {
@@ -127,42 +119,36 @@ impl<'py> Container<'py> {
     }
 
     /// Replaces the items in `out` by the container's text, and returns that text.
-    fn close<'a>(&mut self, out: &'a mut String) -> &'a str {
-        self.starts.push(out.len());
-        let mut items: Vec<_> = self.starts.windows(2).map(|it| &out[it[0]..it[1]]).collect();
+    fn close<'a>(&self, out: &'a mut String) -> &'a str {
+        let start = self.starts.first().copied().unwrap_or(out.len());
+        let ranges = self.starts.iter().zip(self.starts.iter().copied().chain([out.len()]).skip(1));
+        let mut items: Vec<_> = ranges.map(|(&from, to)| &out[from..to]).collect();
         if matches!(self.label, "dict" | "set") {
-            // UTF-8 sorts by code point, as Python does.
-            items.sort_unstable();
+            items.sort_unstable(); // UTF-8 sorts by code point, as Python does.
         }
         let text = [self.label, "(", &items.join(","), ")"].concat();
-        out.truncate(self.starts[0]);
-        if text.len() <= LONGEST_TEXT || text.chars().count() <= LONGEST_TEXT {
+        out.truncate(start);
+        if text.chars().count() <= LONGEST_TEXT {
             out.push_str(&text);
         } else {
             out.push('#');
-            for byte in digest(&SHA256, text.as_bytes()).as_ref() {
-                out.extend([byte >> 4, byte & 15].map(|it| char::from(HEX[usize::from(it)])));
+            for half in digest(&SHA256, text.as_bytes()).as_ref().as_chunks().0 {
+                let _ = write!(out, "{:032x}", u128::from_be_bytes(*half));
             }
         }
-        &out[self.starts[0]..]
+        &out[start..]
     }
 }
 
-/// Writes a scalar, and returns whether it did. Big numbers and surrogates are left to Python.
-fn write_scalar(value: &Value<'_>, out: &mut String) -> PyResult<bool> {
+/// Writes a scalar, and returns whether it did. Rare numbers and surrogates are left to Python.
+fn write_scalar(value: &Value<'_>, out: &mut String) -> bool {
     if let Ok(text) = value.cast_exact::<PyString>() {
-        let Ok(text) = text.to_str() else { return Ok(false) };
+        let Ok(text) = text.to_str() else { return false };
         write_quoted(text.as_bytes(), text.chars(), out);
     } else if let Ok(number) = value.cast_exact::<PyInt>() {
-        let Ok(number) = number.extract() else { return Ok(false) };
-        write_hex(number, out);
+        return number.extract().is_ok_and(|number| write_hex(number, out));
     } else if let Ok(number) = value.cast_exact::<PyFloat>() {
-        match number.value() {
-            // Rust's formatting rounds some last digits in another direction than `repr`.
-            it if it.fract() != 0.0 => out.push_str(number.repr()?.to_str()?),
-            it if it.abs() < i64::MAX as f64 => write_hex(it as i64, out),
-            _ => return Ok(false),
-        }
+        return write_float(number.value(), out);
     } else if let Ok(bytes) = value.cast_exact::<PyBytes>() {
         out.push('b');
         write_quoted(bytes.as_bytes(), bytes.as_bytes().iter().map(|&it| char::from(it)), out);
@@ -171,13 +157,25 @@ fn write_scalar(value: &Value<'_>, out: &mut String) -> PyResult<bool> {
     } else if value.is_none() {
         out.push_str("None");
     } else {
-        return Ok(false);
+        return false;
     }
-    Ok(true)
+    true
 }
 
-fn write_hex(number: i64, out: &mut String) {
-    let _ = write!(out, "{}0x{:x}", if number < 0 { "-" } else { "" }, number.unsigned_abs());
+/// Writes a whole float as an int, and another one if Rust formats it as `repr` does. They differ
+/// in exponents, and in rounding a value that lies exactly between two shortest decimals.
+fn write_float(number: f64, out: &mut String) -> bool {
+    if number.fract() == 0.0 && number.abs() < i64::MAX as f64 {
+        return write_hex(number as i64, out);
+    }
+    let text = (1e-4..1e16).contains(&number.abs()).then(|| number.to_string());
+    let is_tie = |digits: &str| (number.abs() * (1u64 << digits.len()) as f64).fract() == 0.5;
+    let text = text.filter(|it| it.split_once('.').is_some_and(|(_, digits)| !is_tie(digits)));
+    text.inspect(|text| out.push_str(text)).is_some()
+}
+
+fn write_hex(number: i64, out: &mut String) -> bool {
+    write!(out, "{}0x{:x}", if number < 0 { "-" } else { "" }, number.unsigned_abs()).is_ok()
 }
 
 /// Writes what Python's `ascii` returns for a string, which is given as `bytes` and as `chars`.
