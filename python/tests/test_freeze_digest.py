@@ -14,6 +14,7 @@ from sqlite_support import Scripted
 import raftcore as raft
 from raftcore import aio
 from raftcore.codecs import MsgspecCodec
+from raftcore.testing import Simulation, SimulationFailure
 
 
 class Streamed(Jobs):
@@ -208,3 +209,40 @@ def test_database_warns_and_keeps_its_own_copies(tmp_path, caplog):
     with groups_of(tmp_path, freezing(Scripted, fail)(tmp_path / "db")) as (group,):
         assert not group.verify(timeout=120).silent
     assert "freeze_digest is never called" in caplog.text and "on purpose" not in caplog.text
+
+
+def run_in_kit(kind):
+    with Simulation(kind, replay=False) as simulation:
+        simulation.run(20, lambda group, draw: group.propose(draw.choice("abc")))
+
+
+@pytest.mark.parametrize("base", [Streamed, Digested, Typed])
+def test_kit_runs_a_correct_copy_after_later_commands(base):
+    later = []
+
+    def freeze_digest(self):
+        write, before = copy_of(self), len(self.jobs)
+        return lambda file: (later.append(len(self.jobs) - before), write(file))
+
+    run_in_kit(freezing(base, freeze_digest))
+    assert max(later) > 0
+
+
+class WithList(Jobs):
+    def state_digest(self):
+        return self.jobs
+
+
+MISTAKES = {
+    "lazy save_to": freezing(Streamed, lambda self: self.save_to),
+    "lazy digest": freezing(Digested, lambda self: lambda file: file.write(self.state_digest())),
+    "other bytes": freezing(Digested, Streamed.freeze),
+    "digest is not bytes": freezing(WithList, Streamed.freeze),
+    "function raises": freezing(Digested, lambda _: fail),
+}
+
+
+@pytest.mark.parametrize("kind", MISTAKES.values(), ids=MISTAKES)
+def test_kit_reports_a_wrong_copy(kind):
+    with pytest.raises(SimulationFailure, match="the frozen digest of member"):
+        run_in_kit(kind)
