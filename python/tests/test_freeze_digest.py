@@ -86,7 +86,7 @@ def test_commands_pass_a_frozen_digest_that_equals_the_direct_one(tmp_path, base
 
     def freeze_digest(self):
         write = copy_of(self)
-        return lambda file: (began.set(), may_write.wait(120), write(file))
+        return lambda file: began.set() or (may_write.wait(120) and write(file))
 
     command = ("add", ("a",), {}) if base is Replicated else "a"
     machines = freezing(base, freeze_digest)(), base()
@@ -222,7 +222,7 @@ def test_kit_runs_a_correct_copy_after_later_commands(base):
 
     def freeze_digest(self):
         write, before = copy_of(self), len(self.jobs)
-        return lambda file: (later.append(len(self.jobs) - before), write(file))
+        return lambda file: later.append(len(self.jobs) - before) or write(file)
 
     run_in_kit(freezing(base, freeze_digest))
     assert max(later) > 0

@@ -85,7 +85,8 @@ class Simulation(Generic[_Machine]):
     first member that reached the same command. It compares the command's result, `next_deadline()`
     and the state, as returned by `save` or `digest(machine)`. The comparison ignores the order of
     items in sets. Each member's sets are given a different iteration order, to expose code that
-    depends on that order.
+    depends on that order. A copy from `freeze_digest` runs after later commands, and must still
+    write the digest of the state that it was taken from.
 
     If `machine` is a class or function that another process can import, `check` also applies all
     commands in two processes with different hash seeds and clocks. `replay=False` turns that off.
