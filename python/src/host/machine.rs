@@ -482,7 +482,7 @@ impl StateMachine for Machine {
 }
 
 /// Writes a state to `out`. The closure `write` returns the Python function that saves the
-/// state. `writer`, a function of `raftcore/_host/saving.py`, calls it with a file that wraps `out`.
+/// state. `writer`, a function of `raftcore/_host/saving.py`, calls it with a file for `out`.
 fn write_from(
     out: &mut dyn Write,
     writer: &str,
