@@ -1,4 +1,5 @@
-"""Checks that healthy members with SQLite are never accused, also beside those of a release.
+"""Checks that healthy members are never accused, also beside those of a release. Their groups have
+an SQLite database, plain values, and a frozen digest that the release ignores.
 
 usage: host_verifying.py FOLDER_OF_THE_RELEASED_PACKAGE
 
@@ -7,12 +8,15 @@ Members are upgraded, killed, added and removed. After each step, every member c
 must find nobody differing and nobody silent. No member may ever warn of a difference.
 """
 
+import json
 import sys
 import threading
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from itertools import count
 from pathlib import Path
+from typing import Any, BinaryIO
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
 
@@ -41,10 +45,42 @@ class Notes(Database):
         self.db.execute("INSERT INTO words VALUES (?)", (text,))
 
 
-def write(group: raftcore.Group[Notes]) -> None:
+class Records(raftcore.StateMachine):
+    def __init__(self) -> None:
+        self.records: dict[int, object] = {}
+
+    def apply(self, text: str, at: raftcore.At) -> None:
+        self.records[at.index % 50] = {"é": (text, at.time, None), "tags": {at.index, b"'\xff"}}
+
+    def save(self) -> dict[int, object]:
+        return self.records
+
+    def restore(self, records: dict[int, object]) -> None:
+        self.records = records
+
+
+class Latest(raftcore.StateMachine):
+    text = ""
+
+    def apply(self, text: str, at: raftcore.At) -> None:
+        self.text = text
+
+    def save_to(self, file: BinaryIO) -> None:
+        self.freeze_digest()(file)
+
+    def restore_from(self, file: BinaryIO) -> None:
+        self.text = json.load(file)
+
+    def freeze_digest(self) -> Callable[[BinaryIO], object]:
+        copy = json.dumps(self.text).encode()
+        return lambda file: file.write(copy)
+
+
+def write(groups: list[raftcore.Group[Any]]) -> None:
     for number in count():
-        with suppress(raftcore.RaftError):
-            group.propose(f"note {number}")
+        for group in groups:
+            with suppress(raftcore.RaftError):
+                group.propose(f"note {number}")
         time.sleep(0.02)
 
 
@@ -62,26 +98,32 @@ def serve(id: int, addresses: list[str]) -> None:
             members=members,
             listen=everybody[id],
             snapshot_entries=100,
+            # During an election, a released caller may find one of today's members silent.
+            balance_leaders=False,
             timeout=PATIENCE_SECONDS,
             **options,  # type: ignore[arg-type]
         ) as host,
     ):
-        group = host.group(notes)
-        threading.Thread(target=write, args=(group,), daemon=True).start()
+        machines = (notes, Records(), Latest())
+        groups = [host.group(machine, id=number) for number, machine in enumerate(machines, 1)]
+        threading.Thread(target=write, args=(groups,), daemon=True).start()
         for line in sys.stdin:
             match line.split():
                 case ["ready"]:
-                    group.barrier()
+                    for group in groups:
+                        group.barrier()
                     print(Path(raftcore.__file__).parent.parent, flush=True)
                 case ["verify"]:
-                    found = group.verify()
-                    print(found.differing, found.silent, flush=True)
+                    found = [group.verify() for group in groups]
+                    print(*{f"{it.differing} {it.silent}" for it in found}, flush=True)
                 case ["add", other]:
-                    group.add_member(int(other), everybody[int(other)])
-                    group.wait_until_voter(int(other))
+                    for group in groups:
+                        group.add_member(int(other), everybody[int(other)])
+                        group.wait_until_voter(int(other))
                     print("added", flush=True)
                 case ["remove", other]:
-                    group.remove_member(int(other))
+                    for group in groups:
+                        group.remove_member(int(other))
                     print("removed", flush=True)
 
 
