@@ -79,6 +79,7 @@ pub(crate) use self::ids::{Endpoint, FolderId, GroupId, GroupIdentity, HostId, M
 pub use self::jobs::{Done, Job};
 pub(crate) use self::machine::Method;
 #[doc(hidden)]
+pub(crate) use self::machine::digest::freeze_digest;
 pub use self::machine::digest::is_digest_abandoned;
 pub use self::machine::read::Reader;
 pub(crate) use self::shared_status::SharedStatus;

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Mutex;
 
 use super::referee::{Referee, Value};
-use crate::engine::guarded;
+use crate::engine::{freeze_digest, guarded};
 use crate::types::lock;
 use crate::types::state_machine::{Frozen, StateMachine};
 
@@ -18,7 +18,7 @@ pub(super) struct FrozenDigest {
 impl FrozenDigest {
     /// Returns `None` if the state machine offers no copy.
     pub(super) fn take(machine: &dyn StateMachine, index: u64) -> Option<Self> {
-        let write = machine.freeze_digest()?;
+        let write = freeze_digest(machine)?;
         let direct = machine.state_digest().transpose().unwrap_or_else(|| saved(machine));
         Some(Self { index, direct, write })
     }

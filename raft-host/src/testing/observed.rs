@@ -57,7 +57,7 @@ pub trait Subject: Send {
 /// A changed digest must repeat this often before `next_deadline` is blamed. One that depends on
 /// the random order of a small map often repeats by chance.
 const STABLE_DIGESTS: usize = 100;
-/// A copy from `freeze_digest` is run after this many later commands.
+/// A copy from `freeze_digest` is run after this many later commands, unless `persist` comes first.
 const COMMANDS_AFTER_FREEZE: u64 = 3;
 
 type Outcome = Result<Vec<u8>, ApplyError>;
@@ -172,14 +172,12 @@ impl Observed {
         }
     }
 
-    /// Checks the copy from `freeze_digest` once it is old enough, and takes the next one. Like the
-    /// host, it takes none while a durable state machine has changes that are not persisted.
-    fn continue_frozen_digests(&mut self) {
-        if let Some(old) = self.frozen.take_if(|it| it.index + COMMANDS_AFTER_FREEZE <= self.index)
-        {
+    /// Checks the copy from `freeze_digest` if it is `age` commands old, and takes the next one.
+    fn continue_frozen_digests(&mut self, age: u64) {
+        if let Some(old) = self.frozen.take_if(|it| it.index + age <= self.index) {
             old.check(self.member, &self.referee);
         }
-        if self.frozen.is_none() && (self.is_persisted || self.is_volatile()) {
+        if self.frozen.is_none() {
             self.frozen = FrozenDigest::take(self.subject.machine(), self.index);
         }
     }
@@ -249,7 +247,10 @@ impl Observed {
             let seen = Observation { command: shown, result: Value::new(&result), ..seen };
             lock(&self.referee).on_applied(at.index, self.version, seen);
         }
-        self.continue_frozen_digests();
+        // A durable state machine is copied only after `persist`, and its copy may see only commits.
+        if self.is_volatile() {
+            self.continue_frozen_digests(COMMANDS_AFTER_FREEZE);
+        }
         outcome
     }
 }
@@ -353,7 +354,7 @@ impl StateMachine for Observed {
         {
             lock(&self.referee).on_persisted(self.index, self.version, seen);
         }
-        self.continue_frozen_digests();
+        self.continue_frozen_digests(1);
         Ok(self.is_persisted)
     }
 

@@ -1,9 +1,11 @@
 //! A member that catches up skips the digests of old `verify` calls. A call that still waits for
 //! such a digest proposes once more.
 
+use std::sync::atomic::Ordering;
+
 use raftcore_host::engine::{Ask, OperationKind};
 
-use crate::engines::{CALL_TIMEOUT, Engines, TICK};
+use crate::engines::{CALL_TIMEOUT, Call, Engines, TICK};
 use crate::pair::ELECTION_TIMEOUT;
 use crate::verifying::{begin_verify, result};
 
@@ -18,8 +20,10 @@ fn check_without_host_3(engines: &mut Engines) {
 
 /// Lets `host` catch up, and returns how many digests it has ever computed.
 fn digests_after_catching_up(engines: &mut Engines, host: u64) -> u32 {
-    engines
-        .run_until(|it| it.sides[&host].outside.metrics.groups.iter().any(|it| it.commands == 10));
+    let commands = engines.status(2).commands;
+    engines.run_until(|it| {
+        it.sides[&host].outside.metrics.groups.iter().any(|it| it.commands == commands)
+    });
     engines.run(ELECTION_TIMEOUT);
     engines.controls[&host].digest.passed()
 }
@@ -48,6 +52,16 @@ fn a_member_that_reaches_only_the_next_leader_computes_no_digest_for_old_checks(
     engines.part([1, 3]);
     check_without_host_3(&mut engines);
     engines.stop(1);
+    assert_eq!(digests_after_catching_up(&mut engines, 3), 0);
+}
+
+#[test]
+fn a_member_whose_disk_was_full_computes_no_digest_for_the_checks_that_it_missed() {
+    let mut engines = Engines::founded(3);
+    engines.fill_disk(3, true);
+    (0..40).for_each(|_| engines.write(1, &format!("forget:{}", "x".repeat(20_000))));
+    check_without_host_3(&mut engines);
+    engines.fill_disk(3, false);
     assert_eq!(digests_after_catching_up(&mut engines, 3), 0);
 }
 
@@ -130,6 +144,45 @@ fn a_call_whose_second_entry_comes_too_late_returns_the_first_result() {
     engines.run(CALL_TIMEOUT / 2);
     assert_eq!(engines.answer(call), None);
     assert_eq!(result(&mut engines, call), (0, vec![], vec![3]));
+}
+
+/// Starts a call on five hosts, of which `differing` differs. Host 3 misses its first entry, and
+/// the call still waits for host 4.
+fn before_second_entry(differing: u64) -> (Engines, Call) {
+    let mut engines = Engines::founded(5);
+    engines.controls[&differing].differs.store(true, Ordering::Relaxed);
+    engines.hold_digests(4, true);
+    let call = begin_verify(&mut engines, 1);
+    miss_entry(&mut engines);
+    engines.run(ELECTION_TIMEOUT);
+    (engines, call)
+}
+
+#[test]
+fn a_difference_is_reported_although_its_member_stops_before_the_second_entry() {
+    let (mut engines, call) = before_second_entry(2);
+    engines.stop(2);
+    engines.hold_digests(4, false);
+    assert_eq!(result(&mut engines, call), (0, vec![2], vec![3]));
+}
+
+#[test]
+fn a_difference_at_the_second_entry_is_reported_although_another_member_is_late() {
+    let (mut engines, call) = before_second_entry(3);
+    engines.hold_digests(5, true);
+    engines.hold_digests(4, false);
+    assert_eq!(result(&mut engines, call), (0, vec![3], vec![5]));
+}
+
+#[test]
+fn a_member_that_is_behind_and_goes_down_causes_no_second_entry() {
+    let mut engines = Engines::founded(3);
+    engines.hang(3, true);
+    let last = engines.status(1).last;
+    let call = begin_verify(&mut engines, 1);
+    engines.stop(3);
+    assert_eq!(result(&mut engines, call), (0, vec![], vec![3]));
+    assert_eq!(engines.status(1).last, last + 1);
 }
 
 #[test]

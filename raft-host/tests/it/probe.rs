@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Condvar, Mutex};
 use std::time::Duration;
 
@@ -74,6 +75,8 @@ pub(crate) struct Controls {
     pub(crate) persist: Arc<Gate>,
     /// Counts the digests that were computed to their end.
     pub(crate) digest: Arc<Gate>,
+    /// Makes the digests differ from those of other members.
+    pub(crate) differs: AtomicBool,
     is_durable: bool,
     /// The host's metadata (the `mark`) and the state, as the last `persist` call stored them.
     database: Mutex<Option<(Vec<u8>, State)>>,
@@ -142,8 +145,8 @@ impl StateMachine for Probe {
 
     fn freeze_digest(&self) -> Option<Frozen> {
         assert!(!self.state.commands.iter().any(|it| it == "panic in freeze_digest"), "on purpose");
-        let (commands, gate) =
-            (format!("{:?}", self.state.commands), Arc::clone(&self.controls.digest));
+        let commands = format!("{:?} {:?}", self.state.commands, self.controls.differs);
+        let gate = Arc::clone(&self.controls.digest);
         Some(Box::new(move |out| out.write_all(commands.as_bytes()).map(|()| gate.pass())))
     }
 

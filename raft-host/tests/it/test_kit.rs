@@ -274,6 +274,17 @@ fn a_frozen_digest_that_sees_later_commands_is_reported() {
 }
 
 #[test]
+fn a_wrong_frozen_digest_is_reported_after_two_commands_or_a_verify() {
+    let calls: [fn(&Group); 2] =
+        [|group| (0..2).for_each(|_| drop(group.propose("a"))), |group| drop(group.verify())];
+    for call in calls {
+        let mut simulation = freezing(|_, _| Ok(99));
+        call(simulation.group(1).unwrap());
+        assert!(simulation.check().unwrap_err().reason.starts_with("the frozen digest"));
+    }
+}
+
+#[test]
 fn a_frozen_digest_that_fails_is_reported() {
     let report = freezing(|_, _| Err(io::Error::other("gone"))).run(20, client).unwrap_err().reason;
     assert!(report.contains("failed: gone"), "{report}");
@@ -411,6 +422,8 @@ fn unknown_member_ids_and_empty_simulation_runs_are_errors() {
 /// A state machine that counts commands in a database. The database outlives the state machine.
 struct Durable {
     count: u8,
+    /// A deliberate bug: the copy from `freeze_digest` sees later commits.
+    is_copy_live: bool,
     database: Arc<Mutex<(u8, Option<Vec<u8>>)>>,
 }
 
@@ -442,8 +455,9 @@ impl StateMachine for Durable {
 
     /// This is correct only after `persist`.
     fn freeze_digest(&self) -> Option<Frozen> {
-        let (count, _) = *self.database.lock().unwrap();
-        Some(Box::new(move |out| out.write_all(&[count])))
+        let copy = Arc::new(Mutex::new(self.database.lock().unwrap().clone()));
+        let database = if self.is_copy_live { Arc::clone(&self.database) } else { copy };
+        Some(Box::new(move |out| out.write_all(&[database.lock().unwrap().0])))
     }
 }
 
@@ -453,9 +467,22 @@ fn a_durable_state_machine_continues_from_its_database() {
     let make = move |id| {
         let database = &databases[id as usize - 1];
         assert_eq!(Arc::strong_count(database), 1, "the previous state machine is gone");
-        Durable { count: 0, database: Arc::clone(database) }
+        Durable { count: 0, is_copy_live: false, database: Arc::clone(database) }
     };
     Simulation::new(&Setup::new(1), make).unwrap().run(100, client).unwrap();
+}
+
+#[test]
+fn a_frozen_digest_that_sees_later_commits_is_reported_with_every_seed() {
+    for seed in 1..=10 {
+        let databases: [Arc<Mutex<_>>; 4] = Default::default();
+        let database = move |id| Arc::clone(&databases[id as usize]);
+        let make = move |id| Durable { count: 0, is_copy_live: true, database: database(id) };
+        let mut setup = Setup::<Durable>::new(seed);
+        setup.digest = Some(|it| vec![it.count]);
+        let failure = Simulation::new(&setup, make).unwrap().run(60, client).unwrap_err();
+        assert!(failure.reason.starts_with("the frozen digest"), "{failure}");
+    }
 }
 
 #[cfg(feature = "serde")]

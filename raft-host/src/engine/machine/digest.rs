@@ -9,7 +9,7 @@ use rustls::crypto::ring::cipher_suite::TLS13_AES_128_GCM_SHA256;
 
 use crate::engine::failure::{Failure, guarded};
 use crate::types::codec::Take;
-use crate::types::state_machine::StateMachine;
+use crate::types::state_machine::{Frozen, StateMachine};
 
 thread_local! {
     /// The `interest` of the order that this thread works on.
@@ -59,6 +59,12 @@ pub(super) fn of_machine(order: &Order, machine: &dyn StateMachine) -> Box<Diges
         Some(digest) => out.write_all(&digest),
         None => machine.save(out),
     })
+}
+
+/// Calls `freeze_digest`. A panic fails only the digest, as one in `state_digest` does.
+pub(crate) fn freeze_digest(machine: &dyn StateMachine) -> Option<Frozen> {
+    guarded(|| machine.freeze_digest())
+        .unwrap_or_else(|panic| Some(Box::new(move |_| Err(io::Error::other(panic.to_string())))))
 }
 
 /// Hashes the bytes that `write` writes.

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, Mutex};
 
-use crate::engine::failure::guarded;
+use super::digest::freeze_digest;
 use crate::types::lock;
 use crate::types::state_machine::{Frozen, StateMachine};
 
@@ -40,12 +40,8 @@ impl Program {
         self.freeze().map(|write| self.kept_alive_by(write))
     }
 
-    /// A panic fails only the digest, as one in `state_digest` does.
     pub(super) fn frozen_digest(&self) -> Option<Frozen> {
-        let frozen = guarded(|| self.freeze_digest()).unwrap_or_else(|panic| {
-            Some(Box::new(move |_| Err(io::Error::other(panic.to_string()))))
-        });
-        frozen.map(|write| self.kept_alive_by(write))
+        freeze_digest(&**self).map(|write| self.kept_alive_by(write))
     }
 
     fn kept_alive_by(&self, write: Frozen) -> Frozen {

@@ -2,6 +2,7 @@
 //! the members' states, and skipping a failing command. The query is repeated on each tick, and the
 //! latest report of each member is used.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use super::digests::Digests;
@@ -37,7 +38,7 @@ pub(crate) struct Inquiry {
     began: Duration,
     ask_after: Duration,
     /// The result of a `verify` call's first entry, once the call has proposed a second one.
-    first_result: Option<Vec<u8>>,
+    first_result: Option<Verification>,
 }
 
 /// What `upgrade` and `verify` need to know about the running member.
@@ -161,9 +162,6 @@ impl Inquiry {
         if facts.has_old_release {
             return not_accepted(NEEDS_VERSION_TWO);
         }
-        if let Some(result) = self.first_result.take_if(|_| context.now() >= self.deadline) {
-            return Next::Answer(Ok(result));
-        }
         let Some(own) = facts.digests.get(self.nonce) else {
             // This member has no digest of its state yet. Propose a new `Verify` entry, unless one
             // is pending or the digest is being computed. This also retries after a `Verify` entry
@@ -173,6 +171,9 @@ impl Inquiry {
                 facts.has_proposed_verify || facts.digests.pending_entry(self.nonce).is_some();
             if !is_under_way && !self.is_late(context) {
                 return Next::ProposeVerify;
+            }
+            if let Some(first) = self.first_result.as_ref().filter(|_| self.is_late(context)) {
+                return Next::Answer(Ok(first.encode()));
             }
             return self.wait_for(
                 &[],
@@ -194,7 +195,7 @@ impl Inquiry {
         let of = |route: &Route| self.reports.of(*route).and_then(|it| it.digest).and_then(value);
         let others = routes.iter().map(|route| (route.host.0, of(route)));
         let digests: Vec<_> = others.chain([(context.host().0, own.value)]).collect();
-        let result = Verification::compare(own.commands, &digests).encode();
+        let result = Verification::compare(own.commands, &digests);
         // Another member can miss the entry as this one can. A failed digest would only fail again.
         let has_missed =
             |it: &Report| !it.is_stopped && it.applied >= own.entry && it.digest.is_none();
@@ -204,7 +205,10 @@ impl Inquiry {
             self.reports = Replies::NONE;
             return Next::ProposeVerify;
         }
-        Next::Answer(Ok(result))
+        // The other entry's result must hide neither a difference nor a member's answer.
+        let worth = |it: &Verification| (!it.differing.is_empty(), Reverse(it.silent.len()));
+        let first = self.first_result.take().filter(|first| worth(first) > worth(&result));
+        Next::Answer(Ok(first.unwrap_or(result).encode()))
     }
 
     /// The next step of `skip_command`. The skip is stored unless a member has applied the command,

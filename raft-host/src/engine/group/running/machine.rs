@@ -42,7 +42,7 @@ pub(super) struct MachineWork {
     /// calls of entries up to this index have usually ended, so no digest is computed for them. A
     /// call that still waits proposes a new entry.
     last_old: Index,
-    /// The term of the last append. `None` after a start, and after a new connection to the leader.
+    /// The term of the last append. `None` after a start, a reconnection or a dropped append.
     pub(super) append_term: Option<Term>,
     /// The end of the log at startup. An earlier program may have acknowledged these entries.
     replay_end: Index,
@@ -65,8 +65,8 @@ impl MachineWork {
         Ok(Self { last_old: commit, replay_end, replaying, ..Self::default() })
     }
 
-    /// Raises `last_old` at the first append after a start, a reconnection or an election. Unlike a
-    /// heartbeat, an append always has the leader's real commit index.
+    /// Raises `last_old` at the first append after a gap or an election. Unlike a heartbeat, an
+    /// append always has the leader's real commit index.
     pub(super) fn on_append(&mut self, term: Term, commit: Index) {
         if self.append_term.replace(term) != Some(term) {
             self.last_old = self.last_old.max(commit);

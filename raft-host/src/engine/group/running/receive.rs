@@ -216,6 +216,7 @@ impl Running {
             && !context.disk.space.admit_first_of(&mut append.entries, is_needed)
         {
             // Drop the message. The leader sends the entries again after its next heartbeat.
+            self.work.append_term = None;
             return Ok(());
         }
         // Propagate only `Faulted`, which means that the Raft node has stopped. Ignore other
