@@ -176,8 +176,7 @@ public:
     ///
     /// Up to 16 of these copies can be alive beside the snapshot's, so this suits only copies that
     /// share memory with the state. The host may destroy a function without calling it. Closing the
-    /// group or the host makes the function's writes fail, and waits until it returns. The stream
-    /// shows the failure when it is flushed, or its buffer of 4 KiB is full.
+    /// group or the host makes the function's writes fail, and waits until it returns.
     virtual std::function<void(std::ostream &)> freeze_digest() const { return {}; }
 
 private:
@@ -198,7 +197,11 @@ template <class Act> void notify(const char *receiver, Act act) noexcept
 /// A stream buffer that writes to a raftcore_output.
 class output_buffer : public std::streambuf {
 public:
-    explicit output_buffer(raftcore_output *out) : out_(out) { setp(room_, room_ + sizeof room_); }
+    /// Unless `is_buffered` is set, it holds back one byte at most, so a failure shows promptly.
+    output_buffer(raftcore_output *out, bool is_buffered) : out_(out)
+    {
+        setp(room_, room_ + (is_buffered ? sizeof room_ : 1));
+    }
 
 private:
     int_type overflow(int_type next) override
@@ -216,7 +219,7 @@ private:
     int sync() override
     {
         const size_t size = static_cast<size_t>(pptr() - pbase());
-        setp(room_, room_ + sizeof room_);
+        setp(pbase(), epptr());
         return raftcore_output_write(out_, room_, size, nullptr) == RAFTCORE_OK ? 0 : -1;
     }
     raftcore_output *out_;
@@ -259,7 +262,7 @@ public:
         out.save = save;
         out.restore = restore;
         out.finalizer = [](void *it) noexcept { delete static_cast<machine_adapter *>(it); };
-        out.freeze = freeze<&state_machine::freeze>;
+        out.freeze = freeze<&state_machine::freeze, true>;
         out.save_frozen = save_frozen;
         out.free_frozen = [](void *it) noexcept { delete static_cast<frozen_state *>(it); };
         out.next_deadline = next_deadline;
@@ -268,7 +271,7 @@ public:
         out.state_digest = state_digest;
         // A shared library before 0.1.8 refuses a table that sets this field.
         if (raftcore_version_number() >= 1008)
-            out.freeze_digest = freeze<&state_machine::freeze_digest>;
+            out.freeze_digest = freeze<&state_machine::freeze_digest, false>;
         out.machine_version = self->machine_->machine_version();
         if (self->machine_->is_durable()) {
             out.persist = persist;
@@ -278,7 +281,12 @@ public:
     }
 
 private:
-    using frozen_state = std::function<void(std::ostream &)>;
+    using writer = std::function<void(std::ostream &)>;
+    struct frozen_state {
+        writer write;
+        /// A buffer would hide from a slow digest that the host is closing, and waits for it.
+        bool is_buffered;
+    };
 
     static state_machine &of(void *it) noexcept
     {
@@ -302,10 +310,11 @@ private:
     {
         return raftcore_output_write(to, text.data(), text.size(), nullptr);
     }
-    template <class Save> static status save_with(raftcore_output *to, const Save &save) noexcept
+    template <class Save>
+    static status save_with(raftcore_output *to, const Save &save, bool is_buffered = true) noexcept
     {
         return guarded([&] {
-            output_buffer buffer(to);
+            output_buffer buffer(to, is_buffered);
             std::ostream out(&buffer);
             save(out);
             if (!out.flush()) fail("the state machine left its stream in a failed state");
@@ -384,17 +393,20 @@ private:
             of(it).restore(in);
         });
     }
-    template <frozen_state (state_machine::*take)() const> static void *freeze(void *it) noexcept
+    template <writer (state_machine::*take)() const, bool is_buffered>
+    static void *freeze(void *it) noexcept
     {
         frozen_state *kept = nullptr;
         guarded([&] {
-            if (frozen_state taken = (of(it).*take)()) kept = new frozen_state(std::move(taken));
+            if (writer taken = (of(it).*take)())
+                kept = new frozen_state{std::move(taken), is_buffered};
         });
         return kept;
     }
     static status save_frozen(void *it, raftcore_output *to) noexcept
     {
-        return save_with(to, *static_cast<frozen_state *>(it));
+        const auto &frozen = *static_cast<frozen_state *>(it);
+        return save_with(to, frozen.write, frozen.is_buffered);
     }
     static status persist(void *it, raftcore_slice mark) noexcept
     {

@@ -142,8 +142,8 @@ func TestCloseFailsTheWritesOfAFrozenDigestAndWaitsForIt(t *testing.T) {
 	var hasReturned atomic.Bool
 	h, group := open(t, t.TempDir(), alone(), writing(func(w io.Writer) (err error) {
 		close(started)
-		for block := make([]byte, 16<<10); err == nil; time.Sleep(time.Millisecond) {
-			_, err = w.Write(block)
+		for ; err == nil; time.Sleep(10 * time.Millisecond) {
+			_, err = w.Write([]byte{0})
 		}
 		hasReturned.Store(true)
 		return err

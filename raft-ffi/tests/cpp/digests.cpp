@@ -87,7 +87,7 @@ static void close_fails_the_stream_and_waits_for_the_function(const temporary &r
     std::atomic<bool> is_writing = false;
     const writer endless = [&](std::ostream &out) {
         is_writing = true;
-        wait_until([&] { return !(out << std::string(10'000, 'x')); });
+        wait_until([&] { return !(out << 'x'); });
         is_writing = false;
     };
     host all = host::open(root / "close", alone()).value();

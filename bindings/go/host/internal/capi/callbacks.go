@@ -206,10 +206,6 @@ func fail(reason string) C.int32_t {
 	return C.RAFTCORE_ERR_STORAGE
 }
 
-func (r *replica) save(to *C.raftcore_output, save func(io.Writer) error) C.int32_t {
-	return run(r.Logger(), func() error { return withWriter(to, save) })
-}
-
 // raftcoreHostQuery runs a query. A large result is written directly to the output. A small result
 // is returned to shim.c, which writes it to the output; that saves a call from Go into C.
 //
@@ -233,7 +229,7 @@ func raftcoreHostQuery(machine C.uint64_t, query *C.uint8_t, length C.size_t,
 //export raftcoreHostSave
 func raftcoreHostSave(machine C.uint64_t, to *C.raftcore_output) C.int32_t {
 	r := replicaOf(machine)
-	return r.save(to, r.Save)
+	return run(r.Logger(), func() error { return withWriter(to, r.Save) })
 }
 
 //export raftcoreHostRestore
@@ -245,20 +241,23 @@ func raftcoreHostRestore(machine C.uint64_t, from *C.raftcore_input) C.int32_t {
 //export raftcoreHostFreeze
 func raftcoreHostFreeze(machine C.uint64_t) C.uint64_t {
 	r := replicaOf(machine)
-	return r.takeCopy(r.Freeze)
+	return r.takeCopy(r.Freeze, withWriter)
 }
 
 //export raftcoreHostFreezeDigest
 func raftcoreHostFreezeDigest(machine C.uint64_t) C.uint64_t {
 	r := replicaOf(machine)
-	return r.takeCopy(r.FreezeDigest)
+	return r.takeCopy(r.FreezeDigest, withDigestWriter)
 }
 
 // takeCopy returns a handle for raftcoreHostSaveFrozen, or 0 if freeze has made no copy.
-func (r *replica) takeCopy(freeze func() func(io.Writer) error) (frozen C.uint64_t) {
+func (r *replica) takeCopy(freeze func() func(io.Writer) error,
+	with func(*C.raftcore_output, func(io.Writer) error) error) (frozen C.uint64_t) {
 	run(r.Logger(), func() error {
 		if write := freeze(); write != nil {
-			save := func(to *C.raftcore_output) C.int32_t { return r.save(to, write) }
+			save := func(to *C.raftcore_output) C.int32_t {
+				return run(r.Logger(), func() error { return with(to, write) })
+			}
 			frozen = C.uint64_t(cgo.NewHandle(save))
 		}
 		return nil

@@ -4,7 +4,7 @@ package capi
 // An application can keep either one, or pass it to another goroutine. Both must therefore stay
 // safe to use after the underlying C streams are freed.
 //
-// The writer is a *bufio.Writer and the reader is a *bufio.Reader. If an application wraps them
+// Save's writer is a *bufio.Writer and the reader is a *bufio.Reader. If an application wraps them
 // with bufio.NewWriter or bufio.NewReader, those functions return their argument unchanged.
 // Wrapping any other type would add a second buffer, and forgetting to flush that buffer would
 // truncate the snapshot.
@@ -74,6 +74,14 @@ func withWriter(to *C.raftcore_output, save func(io.Writer) error) error {
 	// goroutine that is still writing, and could make it panic. This also reports an earlier failed
 	// write, because the library remembers the failure.
 	return write(to, buffer[:writer.Buffered()])
+}
+
+// withDigestWriter calls write with a writer that has no buffer. A buffer would hide from a slow
+// function that the host is closing, and waits for it.
+func withDigestWriter(to *C.raftcore_output, write func(io.Writer) error) error {
+	out := &output{to: to}
+	defer out.end()
+	return write(out)
 }
 
 // input is an io.Reader that reads from a raftcore_input until [input.end] is called. mu is held
