@@ -101,12 +101,15 @@ fn advice(group: u64, found: &Value, lacks_majority: bool) -> String {
         if lacks_majority { ", and no majority agrees: replace nothing yet" } else { "" };
     let stopped = match items(&found["silent"]) {
         [] => "",
-        _ => " Copy a stopped member's folder and database before you start it.",
+        _ => {
+            " Copy a stopped member's folder and database before you start it, with the \
+              program that it had."
+        }
     };
     format!(
         "the state differs on {hosts} in group {group}{undecided}. Restart nothing, pause a \
-         rollout, and block the clients. If `save` omits a field, read that field out. Then back \
-         up every member: `raftcore backup FOLDER --local --to-folder BACKUP`.{stopped} Equal \
+         rollout, and block the clients. If `save` omits a field, read that field out.{stopped} \
+         Then back up every member: `raftcore backup FOLDER --local --to-folder BACKUP`. Equal \
          states that save different bytes only need `state_digest`. Go on with \"States that \
          differ\" in the guide (docs/src/host-repairs.md)"
     )
@@ -139,6 +142,7 @@ mod tests {
             assert!(places[0].is_some() && places.is_sorted(), "{text}");
             assert_eq!(text.contains("replace nothing yet"), lacks_majority, "{text}");
             assert_eq!(text.contains("before you start it"), silent > 0, "{text}");
+            assert!(text.find("before you start it") < text.find("back up"), "{text}");
         }
     }
 }

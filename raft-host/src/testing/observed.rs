@@ -247,7 +247,7 @@ impl Observed {
             let seen = Observation { command: shown, result: Value::new(&result), ..seen };
             lock(&self.referee).on_applied(at.index, self.version, seen);
         }
-        // A durable state machine is copied only after `persist`, and its copy may see only commits.
+        // A durable machine is copied only after `persist`, and its copy may see only commits.
         if self.is_volatile() {
             self.continue_frozen_digests(COMMANDS_AFTER_FREEZE);
         }

@@ -128,10 +128,9 @@ class Orders(Case):
             wait_until(f"a backup of host {host} at {index}", partial(is_complete, host))
 
     def copy_and_start(self, host: int, bug: str) -> Path:
-        """Step 1 for a stopped member. Returns the copy."""
+        """Step 1 for a stopped member, before any backup. Returns the copy."""
         copy = Path(shutil.copytree(self.disk(host), self.folder / f"copy-{host}"))
         self.start(host, bug=bug)
-        self.back_up(host)
         return copy
 
     def move_aside(self, *hosts: int) -> None:
@@ -165,9 +164,25 @@ class Orders(Case):
         self.cluster.kill(2)
         self.order(at=3)
         self.expect_advice([1, 3], "replace nothing yet", "before you start it")
-        self.back_up(1, 3)
         self.copy_and_start(2, bug="region")
+        self.back_up(*HOSTS)
         self.expect_advice([3])
+        self.restore(right=3)
+        self.expect_cure()
+
+    def right_member_is_stopped(self) -> None:
+        self.start(*HOSTS, bug="region")
+        self.make_leader(1)
+        self.order(at=3)
+        self.cluster.stop(3)
+        # After one more snapshot, such as a backup's, the leader would send host 3 its own state.
+        self.cluster[1].call("set other 0")
+        self.acknowledged["other"] = "0"
+        self.tool("snapshot", self.data(1))
+        self.cluster[1].call("set other 0")
+        self.assertLess(STEPS.index("Copy a stopped member"), STEPS.index("raftcore backup"))
+        self.copy_and_start(3, bug="region")
+        self.back_up(*HOSTS)
         self.restore(right=3)
         self.expect_cure()
 
@@ -212,6 +227,9 @@ class Go(Orders):
     def test_right_member_in_the_minority_is_restored(self) -> None:
         self.right_member_in_minority_and_one_stopped()
 
+    def test_stopped_right_member_is_started_before_the_backups(self) -> None:
+        self.right_member_is_stopped()
+
     def test_results_of_another_member_are_written_back(self) -> None:
         self.clients_of_several_members()
 
@@ -246,6 +264,9 @@ class Sqlite(Orders):
     def test_right_member_in_the_minority_is_restored(self) -> None:
         self.right_member_in_minority_and_one_stopped()
 
+    def test_stopped_right_member_is_started_before_the_backups(self) -> None:
+        self.right_member_is_stopped()
+
     def test_results_of_another_member_are_written_back(self) -> None:
         self.clients_of_several_members()
 
@@ -254,14 +275,14 @@ class Sqlite(Orders):
         self.order(at=3, count=5)
         self.cluster.stop(3)
         # After two snapshots, a member no longer has the entries that host 3 lacks.
-        self.order(at=1)
-        for host in (1, 2):
-            self.state(host)
-            self.tool("snapshot", self.data(host))
-        self.order(at=1)
+        for _ in range(2):
+            self.order(at=1)
+            for host in (1, 2):
+                self.state(host)
+                self.tool("snapshot", self.data(host))
         self.expect_advice([1, 2], "before you start it")
-        self.back_up(1, 2)
         copy = self.copy_and_start(3, bug="random")
+        self.back_up(*HOSTS)
         self.assertNotEqual(self.state(3)["key-0"], self.acknowledged["key-0"])
         self.restore(right=1)
         with closing(sqlite3.connect(copy / "orders.sqlite")) as db:
