@@ -3,6 +3,7 @@ package host
 // This file tests digests that are computed from frozen copies, while commands go on.
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -143,7 +144,7 @@ func TestCloseFailsTheWritesOfAFrozenDigestAndWaitsForIt(t *testing.T) {
 	h, group := open(t, t.TempDir(), alone(), writing(func(w io.Writer) (err error) {
 		close(started)
 		for ; err == nil; time.Sleep(10 * time.Millisecond) {
-			_, err = w.Write([]byte{0})
+			_, err = w.Write(make([]byte, 64))
 		}
 		hasReturned.Store(true)
 		return err
@@ -152,6 +153,35 @@ func TestCloseFailsTheWritesOfAFrozenDigestAndWaitsForIt(t *testing.T) {
 	<-started
 	if err := h.Close(); err != nil || !hasReturned.Load() {
 		t.Errorf("Close returned %v; the function has returned: %t", err, hasReturned.Load())
+	}
+}
+
+func TestCloseFailsTheFlushOfASlowFrozenDigest(t *testing.T) {
+	t.Parallel()
+	started := make(chan struct{})
+	h, group := open(t, t.TempDir(), alone(), writing(func(w io.Writer) (err error) {
+		close(started)
+		for ; err == nil; time.Sleep(10 * time.Millisecond) {
+			_, _ = w.Write([]byte{0})
+			err = w.(*bufio.Writer).Flush()
+		}
+		return err
+	}))
+	group.VerifyAsync(t.Context())
+	<-started
+	if err := h.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestWrappingAFrozenDigestsWriterInBufioHidesNoDifference(t *testing.T) {
+	t.Parallel()
+	unflushed := func(b byte) StateMachine {
+		return writing(func(w io.Writer) error { return bufio.NewWriter(w).WriteByte(b) })
+	}
+	found, err := pairOf(t, unflushed(1), unflushed(2)).Verify(t.Context())
+	if err != nil || len(found.Differing) != 2 {
+		t.Errorf("got %+v, %v; want two differing hosts", found, err)
 	}
 }
 

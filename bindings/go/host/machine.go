@@ -157,8 +157,8 @@ type DigestFreezer interface {
 	//
 	// The host calls the function on another goroutine, or drops it without a call. Closing the
 	// group or the host makes the function's writes fail, and waits until it returns. The writer
-	// has no buffer: for many small writes, add a bufio.Writer, and flush it at the end. After an
-	// error or a panic, this member reports no digest, and keeps running.
+	// is a *bufio.Writer of 4 KiB, so a function that writes less than that in a second should
+	// flush it. After an error or a panic, this member reports no digest, and keeps running.
 	FreezeDigest() func(io.Writer) error
 }
 

@@ -206,6 +206,11 @@ func fail(reason string) C.int32_t {
 	return C.RAFTCORE_ERR_STORAGE
 }
 
+func (r *replica) save(to *C.raftcore_output, bufferBytes int,
+	save func(io.Writer) error) C.int32_t {
+	return run(r.Logger(), func() error { return withWriter(to, bufferBytes, save) })
+}
+
 // raftcoreHostQuery runs a query. A large result is written directly to the output. A small result
 // is returned to shim.c, which writes it to the output; that saves a call from Go into C.
 //
@@ -229,7 +234,7 @@ func raftcoreHostQuery(machine C.uint64_t, query *C.uint8_t, length C.size_t,
 //export raftcoreHostSave
 func raftcoreHostSave(machine C.uint64_t, to *C.raftcore_output) C.int32_t {
 	r := replicaOf(machine)
-	return run(r.Logger(), func() error { return withWriter(to, r.Save) })
+	return r.save(to, streamBufferBytes, r.Save)
 }
 
 //export raftcoreHostRestore
@@ -241,23 +246,21 @@ func raftcoreHostRestore(machine C.uint64_t, from *C.raftcore_input) C.int32_t {
 //export raftcoreHostFreeze
 func raftcoreHostFreeze(machine C.uint64_t) C.uint64_t {
 	r := replicaOf(machine)
-	return r.takeCopy(r.Freeze, withWriter)
+	return r.takeCopy(r.Freeze, streamBufferBytes)
 }
 
 //export raftcoreHostFreezeDigest
 func raftcoreHostFreezeDigest(machine C.uint64_t) C.uint64_t {
 	r := replicaOf(machine)
-	return r.takeCopy(r.FreezeDigest, withDigestWriter)
+	return r.takeCopy(r.FreezeDigest, digestBufferBytes)
 }
 
 // takeCopy returns a handle for raftcoreHostSaveFrozen, or 0 if freeze has made no copy.
 func (r *replica) takeCopy(freeze func() func(io.Writer) error,
-	with func(*C.raftcore_output, func(io.Writer) error) error) (frozen C.uint64_t) {
+	bufferBytes int) (frozen C.uint64_t) {
 	run(r.Logger(), func() error {
 		if write := freeze(); write != nil {
-			save := func(to *C.raftcore_output) C.int32_t {
-				return run(r.Logger(), func() error { return with(to, write) })
-			}
+			save := func(to *C.raftcore_output) C.int32_t { return r.save(to, bufferBytes, write) }
 			frozen = C.uint64_t(cgo.NewHandle(save))
 		}
 		return nil

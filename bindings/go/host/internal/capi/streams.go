@@ -4,7 +4,7 @@ package capi
 // An application can keep either one, or pass it to another goroutine. Both must therefore stay
 // safe to use after the underlying C streams are freed.
 //
-// Save's writer is a *bufio.Writer and the reader is a *bufio.Reader. If an application wraps them
+// The writer is a *bufio.Writer and the reader is a *bufio.Reader. If an application wraps them
 // with bufio.NewWriter or bufio.NewReader, those functions return their argument unchanged.
 // Wrapping any other type would add a second buffer, and forgetting to flush that buffer would
 // truncate the snapshot.
@@ -22,6 +22,10 @@ import (
 )
 
 const streamBufferBytes = 64 << 10
+
+// digestBufferBytes is small, so that a slow digest soon notices that the host is closing.
+// bufio.NewWriter would add a second buffer to a smaller one.
+const digestBufferBytes = 4 << 10
 
 var errEnded = errors.New("the stream of a snapshot was used after Save or Restore had returned: " +
 	"finish with it before you return, also in other goroutines, or copy it")
@@ -61,10 +65,10 @@ func (o *output) end() {
 
 // withWriter calls save with a buffered writer on the C output. After save returns, the writer
 // accepts bytes until its buffer is full, and then fails.
-func withWriter(to *C.raftcore_output, save func(io.Writer) error) error {
+func withWriter(to *C.raftcore_output, bufferBytes int, save func(io.Writer) error) error {
 	out := &output{to: to}
 	defer out.end() // In case save panics.
-	writer := bufio.NewWriterSize(out, streamBufferBytes)
+	writer := bufio.NewWriterSize(out, bufferBytes)
 	buffer := writer.AvailableBuffer()
 	if err := save(writer); err != nil {
 		return err
@@ -74,14 +78,6 @@ func withWriter(to *C.raftcore_output, save func(io.Writer) error) error {
 	// goroutine that is still writing, and could make it panic. This also reports an earlier failed
 	// write, because the library remembers the failure.
 	return write(to, buffer[:writer.Buffered()])
-}
-
-// withDigestWriter calls write with a writer that has no buffer. A buffer would hide from a slow
-// function that the host is closing, and waits for it.
-func withDigestWriter(to *C.raftcore_output, write func(io.Writer) error) error {
-	out := &output{to: to}
-	defer out.end()
-	return write(out)
 }
 
 // input is an io.Reader that reads from a raftcore_input until [input.end] is called. mu is held
