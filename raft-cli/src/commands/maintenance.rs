@@ -103,7 +103,7 @@ fn advice(group: u64, found: &Value, lacks_majority: bool) -> String {
         [] => "",
         _ => {
             " Copy a stopped member's folder and database before you start it, with the \
-              program that it had."
+              program that it had, and wait until it is ready."
         }
     };
     format!(

@@ -250,6 +250,7 @@ impl StateMachine for Freezing {
     fn freeze_digest(&self) -> Option<Frozen> {
         let (count, write) = (Arc::clone(&self.count), self.write);
         let frozen = *count.lock().unwrap();
+        assert!(frozen < 100, "too many");
         Some(Box::new(move |out| out.write_all(&[write(frozen, *count.lock().unwrap())?])))
     }
 }
@@ -282,6 +283,14 @@ fn a_wrong_frozen_digest_is_reported_after_two_commands_or_a_verify() {
         call(simulation.group(1).unwrap());
         assert!(simulation.check().unwrap_err().reason.starts_with("the frozen digest"));
     }
+}
+
+#[test]
+fn a_panic_in_freeze_digest_is_not_blamed_on_a_command() {
+    let mut simulation = freezing(|frozen, _| Ok(frozen));
+    (0..110).for_each(|_| drop(simulation.group(1).unwrap().propose("a")));
+    let report = simulation.check().unwrap_err().reason;
+    assert!(report.starts_with("the frozen digest") && report.contains("too many"), "{report}");
 }
 
 #[test]

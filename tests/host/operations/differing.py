@@ -130,7 +130,8 @@ class Orders(Case):
     def copy_and_start(self, host: int, bug: str) -> Path:
         """Step 1 for a stopped member, before any backup. Returns the copy."""
         copy = Path(shutil.copytree(self.disk(host), self.folder / f"copy-{host}"))
-        self.start(host, bug=bug)
+        self.launch(host, bug)
+        self.must(*from_guide("ready", FOLDER=self.data(host)))
         return copy
 
     def move_aside(self, *hosts: int) -> None:
