@@ -78,8 +78,8 @@ pub(crate) use self::host::check_host_id;
 pub(crate) use self::ids::{Endpoint, FolderId, GroupId, GroupIdentity, HostId, MemberId};
 pub use self::jobs::{Done, Job};
 pub(crate) use self::machine::Method;
-#[doc(hidden)]
 pub(crate) use self::machine::digest::freeze_digest;
+#[doc(hidden)]
 pub use self::machine::digest::is_digest_abandoned;
 pub use self::machine::read::Reader;
 pub(crate) use self::shared_status::SharedStatus;

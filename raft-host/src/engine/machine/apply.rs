@@ -29,8 +29,8 @@ pub(crate) struct Application {
     pub(crate) batches: Vec<StorageApply>,
     /// Entries up to this index are skipped, because a restored snapshot already contains them.
     after: Index,
-    /// Entries up to this index were committed while this member was out of touch. Their requests
-    /// for a state digest are ignored.
+    /// Entries up to this index were committed before this member started or found its leader.
+    /// Their requests for a state digest are ignored.
     pub(crate) last_old: Index,
     /// Whether the first entry was in the log before the host started.
     pub(crate) is_replay: bool,
