@@ -95,6 +95,10 @@ pub struct Options {
     /// leaders are evenly spread. Only hosts that are up and have this option on take part. Default
     /// off.
     pub balance_leaders: bool,
+    /// The ids of the hosts that should lead, in any order. If this host is not listed, it hands
+    /// each group that it leads over to a healthy voter that is. Elections ignore the list, and an
+    /// id that a group does not have is ignored there. Default empty: no host is preferred.
+    pub preferred_leaders: Vec<u64>,
     /// Application data that every member sees in this member's status, such as its HTTP address.
     /// At most 1,024 bytes. Default none.
     pub metadata: Vec<u8>,
@@ -159,6 +163,7 @@ impl Options {
             snapshot_bytes_per_second: 256 << 20,
             max_waiting_bytes: 64 << 20,
             balance_leaders: false,
+            preferred_leaders: Vec::new(),
             metadata: Vec::new(),
             persist_interval: None,
             verify_interval: None,
