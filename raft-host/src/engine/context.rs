@@ -114,6 +114,11 @@ impl Context {
         hosts.filter(|host| *host != self.host())
     }
 
+    /// Whether the option `preferred_leaders` lists `host`.
+    pub(crate) fn prefers(&self, host: HostId) -> bool {
+        self.settings.options.preferred_leaders.contains(&host.0)
+    }
+
     pub(crate) const fn random(&mut self) -> u64 {
         self.seed = self.seed.wrapping_add(1);
         mix(self.seed)

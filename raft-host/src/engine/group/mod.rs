@@ -40,7 +40,7 @@ use closing::Closing;
 use founder::Founder;
 use opening::Opening;
 use pending_member::{Admission, PendingMember};
-pub(crate) use running::Running;
+pub(crate) use running::{Reason, Running};
 use stopped::Stopped;
 
 /// A group on this host.

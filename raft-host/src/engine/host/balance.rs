@@ -1,24 +1,31 @@
-//! Spreads leaders over the live hosts. Each host reports in its pings how many groups it leads,
-//! and transfers leadership of some groups to hosts that lead at least two groups fewer.
+//! The round in which a host gives away groups that it leads. It does one of two things:
+//!
+//! - It returns them, if it is not in its own `preferred_leaders`, and a host in that list is live.
+//! - Otherwise it spreads leaders over the live hosts, if it has `balance_leaders`. Each host
+//!   reports in its pings how many groups it leads, and transfers leadership of some groups to
+//!   hosts that lead at least two groups fewer.
+//!
+//! A host that did both would be given back the groups that it has returned.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Engine;
+use crate::engine::group::Reason;
 use crate::engine::ids::{GroupId, HostId};
 
-/// The interval between leader balancing rounds, in election timeouts. It must be long enough for
-/// the hosts' reported leader counts to reflect the previous round.
+/// The interval between rounds, in election timeouts. It must be long enough for the hosts'
+/// reported leader counts to reflect the previous round.
 const ROUND_ELECTION_TIMEOUTS: u32 = 2;
-/// One round of leader balancing examines at most `MAX_VISITED` groups, and transfers the
-/// leadership of at most `MAX_GIVEN` groups to any one host.
+/// One round examines at most `MAX_VISITED` groups, and transfers the leadership of at most
+/// `MAX_GIVEN` groups to any one host.
 const MAX_VISITED: usize = 8192;
 const MAX_GIVEN: u64 = 1024;
 
 #[derive(Default)]
 pub(super) struct Balance {
     next_round: Duration,
-    /// The id of the group at which the next round of leader balancing starts.
+    /// The id of the group at which the next round starts.
     next_group: u64,
 }
 
@@ -29,24 +36,67 @@ struct Recipient {
 }
 
 impl Engine {
-    /// How many groups this host leads; `None` if leader balancing is off or the host is closing.
+    /// How many groups this host leads; `None` if it takes no part in leader balancing.
     pub(super) fn leads(&self) -> Option<u64> {
         let context = &self.context;
         let takes_part = context.settings.options.balance_leaders && !context.is_closing;
-        takes_part.then_some(context.led.len() as u64)
+        (takes_part && !self.prefers_another_host()).then_some(context.led.len() as u64)
     }
 
-    pub(super) fn balance_leaders(&mut self) {
-        let now = self.context.now();
-        let Some(mut own) = self.leads().filter(|_| now >= self.balance.next_round) else { return };
+    /// Whether `preferred_leaders` does not list this host, but does list a live one.
+    fn prefers_another_host(&self) -> bool {
+        let context = &self.context;
+        let mut live = context.peers.directory.links().filter(|(_, link)| !link.is_silent);
+        !context.prefers(context.host()) && live.any(|(it, _)| context.prefers(it.host))
+    }
+
+    /// Runs a round, if one is due.
+    pub(super) fn move_leaders(&mut self) {
+        if self.context.now() < self.balance.next_round {
+            return;
+        }
+        match self.leads() {
+            Some(own) => self.balance_leaders(own),
+            None if self.prefers_another_host() => self.return_leaders(),
+            None => return,
+        }
         self.balance.next_round = self.context.after_timeouts(ROUND_ELECTION_TIMEOUTS);
-        let mut recipients = self.recipients(own);
+    }
+
+    /// The groups that this round examines.
+    fn groups_to_visit(&self) -> impl Iterator<Item = GroupId> {
         let led = &self.context.led;
         let first = GroupId(self.balance.next_group);
-        let visited = if recipients.is_empty() { 0 } else { MAX_VISITED };
-        let ids: Vec<_> =
-            led.range(first..).chain(led.range(..first)).take(visited).copied().collect();
-        for id in ids {
+        led.range(first..).chain(led.range(..first)).take(MAX_VISITED).copied()
+    }
+
+    fn offer_leadership(&mut self, id: GroupId, reason: Reason) {
+        self.with_running(id, |group, context| {
+            group.offer_leadership(reason, context);
+            Ok(())
+        });
+    }
+
+    fn return_leaders(&mut self) {
+        let mut given = 0;
+        for id in Vec::from_iter(self.groups_to_visit()) {
+            self.balance.next_group = id.0.wrapping_add(1);
+            if self.groups.running(id).is_some_and(|group| group.may_return(&self.context)) {
+                self.offer_leadership(id, Reason::Return);
+                given += 1;
+            }
+            if given == MAX_GIVEN {
+                break;
+            }
+        }
+    }
+
+    fn balance_leaders(&mut self, mut own: u64) {
+        let mut recipients = self.recipients(own);
+        if recipients.is_empty() {
+            return;
+        }
+        for id in Vec::from_iter(self.groups_to_visit()) {
             self.balance.next_group = id.0.wrapping_add(1);
             let group = self.groups.running(id);
             let successors = group.into_iter().flat_map(|group| group.successors(&self.context));
@@ -61,10 +111,7 @@ impl Engine {
                 it.quota -= 1;
             });
             own -= 1;
-            self.with_running(id, |group, context| {
-                group.offer_leadership(member, context);
-                Ok(())
-            });
+            self.offer_leadership(id, Reason::Balance(member));
         }
     }
 

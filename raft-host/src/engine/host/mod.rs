@@ -119,6 +119,11 @@ pub(crate) fn check_host_id(id: u64) -> Result<(), Error> {
 
 fn check_options(options: &Options) -> Result<(), Error> {
     options.members.keys().chain([&options.id]).try_for_each(|id| check_host_id(*id))?;
+    if let Some(id) = options.preferred_leaders.iter().find(|id| !HostId(**id).is_valid()) {
+        return Err(Error::misuse(format!(
+            "`preferred_leaders` lists {id}, but a host's id must be above zero and below 2^63"
+        )));
+    }
     if options.election_timeout < Duration::from_millis(10) {
         return Err(Error::misuse("the election timeout is below 10 ms, the minimum"));
     }

@@ -233,7 +233,7 @@ impl Engine {
         if std::mem::take(&mut self.context.peers.directory.has_changed) {
             self.groups.tick_all();
         }
-        self.balance_leaders();
+        self.move_leaders();
         self.groups.begin_tick();
         let patience = self.context.election_timeout() * ABANDONED_ELECTION_TIMEOUTS;
         self.incoming.drop_abandoned(now, patience);

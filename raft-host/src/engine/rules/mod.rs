@@ -9,6 +9,7 @@ pub(crate) mod inquiries;
 pub(crate) mod invitations;
 pub(crate) mod replies;
 pub(crate) mod rest;
+pub(crate) mod returns;
 pub(crate) mod skips;
 pub(crate) mod view;
 pub(crate) mod waits;

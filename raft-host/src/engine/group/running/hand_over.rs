@@ -31,7 +31,7 @@ const FORGET_FAILURE: u32 = 300;
 const PATIENCE: u32 = 2;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Reason {
+pub(crate) enum Reason {
     /// The application has asked for it, closes the group, or removes this member.
     Requested,
     /// This member is unhealthy, or reaches too few voters that accept entries.
@@ -40,6 +40,8 @@ pub(super) enum Reason {
     Resigned,
     /// This member's host leads more groups than the host of the given member.
     Balance(MemberId),
+    /// This member's host is not in the option `preferred_leaders`, but that of another voter is.
+    Return,
 }
 
 /// The leader's state. It is dropped when the term ends.
@@ -113,12 +115,27 @@ impl Running {
         }
     }
 
-    /// Plans a hand-over that balances the hosts. It would undo those for slowness, so it is left
-    /// out once they have repeated.
-    pub(crate) fn offer_leadership(&mut self, member: MemberId, context: &Context) {
+    /// Plans a hand-over that balances the hosts, or a return. It would undo those for slowness, so
+    /// it is left out once they have repeated.
+    pub(crate) fn offer_leadership(&mut self, reason: Reason, context: &Context) {
         if self.slowness.count(context) < 2 && self.watched_term() > 0 {
-            self.plan_hand_over(Reason::Balance(member), context.now(), context);
+            self.plan_hand_over(reason, context.now(), context);
         }
+    }
+
+    /// Whether this member leads, may begin a return, and has a voter for it.
+    pub(crate) fn may_return(&self, context: &Context) -> bool {
+        self.leadership.as_ref().is_some_and(|it| self.returns.may_begin(it.since, context))
+            && self.successors(context).any(|voter| self.may_return_to(voter, context))
+    }
+
+    /// Whether a voter is preferred, and reaches enough voters to win its election. Hosts with a
+    /// protocol version below 3 do not report how many they reach.
+    fn may_return_to(&self, voter: &Member, context: &Context) -> bool {
+        let reached = self.observe(voter, context).health_report.live_voters as usize;
+        context.prefers(voter.host)
+            && (reached > self.voters().count() / 2
+                || !reports_health(self.route_of(voter), context))
     }
 
     /// Plans the end of `term`, if this member still leads in it.
@@ -148,16 +165,28 @@ impl Running {
         let is_hopeless = context.now() > plan.due + context.election_timeout() * PATIENCE
             || self.successor(Reason::Requested, context).is_none();
         if !is_hopeless {
-            self.hand_over(plan.reason, context);
+            if self.hand_over(plan.reason, context) && plan.reason == Reason::Return {
+                // If the transfer fails, the host's next round checks the limit again.
+                self.drop_plan();
+                if let Some(warning) = self.returns.on_begun(context) {
+                    self.warn(context, warning);
+                }
+            }
         } else if plan.reason == Reason::Resigned && self.is_leader() {
             // Allow blocking disk reads: a candidate reads its unapplied entries, which may be only
             // on disk.
             self.node.storage().may_wait.set(true);
             self.node.renew_term()?;
-        } else if let Some(leadership) = &mut self.leadership {
-            leadership.hand_over.plan = None;
+        } else {
+            self.drop_plan();
         }
         Ok(())
+    }
+
+    fn drop_plan(&mut self) {
+        if let Some(leadership) = &mut self.leadership {
+            leadership.hand_over.plan = None;
+        }
     }
 
     /// Hands over once another voter has been the better leader for two election timeouts, and for
@@ -235,6 +264,7 @@ impl Running {
                         && self.has_applied(voter, Index::ZERO, context)
                 }
                 Reason::Balance(member) if member != voter.id => false,
+                Reason::Return if !self.may_return_to(voter, context) => false,
                 _ => is_fit && self.has_applied(voter, commit, context),
             };
             // A failing task goes round the voters. Each group breaks other ties differently.
@@ -242,6 +272,7 @@ impl Running {
             let rank = (
                 voter.leaving.is_none(),
                 Reverse((health, turn)),
+                context.prefers(voter.host),
                 is_eligible && self.may_transfer_to(voter.id, context),
                 reports_health(self.route_of(voter), context),
                 seen.health_report.applied,

@@ -30,6 +30,8 @@ const REMOVAL_ELECTION_TIMEOUTS: u32 = 2;
 #[derive(Default)]
 pub(super) struct Leadership {
     term: u64,
+    /// When this member became the leader.
+    pub(super) since: Duration,
     /// How long this member has led in this term. Each tick adds one tick interval, so this clock
     /// falls behind real time when ticks are late.
     pub(super) clock: Duration,
@@ -81,6 +83,7 @@ impl Running {
             self.leadership = term.map(|term| {
                 Box::new(Leadership {
                     term,
+                    since: context.now(),
                     should_plan: true,
                     agreed_offset,
                     ..Leadership::default()

@@ -70,6 +70,7 @@ use crate::engine::rules::digests::Digests;
 use crate::engine::rules::failover::Failover;
 use crate::engine::rules::replies::{Confirmation, Replies};
 use crate::engine::rules::rest::Rest;
+use crate::engine::rules::returns::Returns;
 use crate::engine::rules::skips::Skips;
 use crate::engine::rules::waits::Until;
 use crate::engine::snapshots::schedule::Schedule;
@@ -79,6 +80,7 @@ use crate::types::error::number_answer;
 use backlog::Backlog;
 use deadline_timer::DeadlineTimer;
 use hand_over::Backoff;
+pub(crate) use hand_over::Reason;
 use health::OwnHealth;
 use lead::Leadership;
 use log::NodeLog;
@@ -102,6 +104,7 @@ pub(crate) struct Running {
     leadership: Option<Box<Leadership>>,
     slowness: Backoff,
     failures: Backoff,
+    returns: Returns,
     /// The state machine. `None` while it is lent to a job, for example to apply entries.
     machine: Option<Machine>,
     work: MachineWork,

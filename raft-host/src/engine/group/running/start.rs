@@ -125,6 +125,7 @@ impl Running {
             leadership: None,
             slowness: Default::default(),
             failures: Default::default(),
+            returns: Default::default(),
             machine: machine.take(),
             applied: Default::default(),
             clock: Default::default(),
