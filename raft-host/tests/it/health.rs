@@ -208,6 +208,17 @@ fn stopping_is_not_safe_while_another_voter_has_a_full_disk() {
 }
 
 #[test]
+fn a_host_that_is_cut_off_cannot_confirm_a_safe_stop_and_names_the_silent_hosts() {
+    let mut engines = Engines::founded(3);
+    [1, 2].into_iter().for_each(|host| engines.part([host, 3]));
+    let call = engines.operate(3, OperationKind::WaitUntilSafeToStop);
+    let error = engines.wait(call).unwrap_err();
+    assert_eq!((error.kind, &error.silent[..]), (ErrorKind::NotAccepted, &[1, 2][..]));
+    let text = error.to_string();
+    assert!(text.contains("cannot confirm") && text.ends_with("from host 1, 2"), "{text}");
+}
+
+#[test]
 fn a_partitioned_member_is_not_ready_even_with_its_whole_log_applied() {
     let mut engines = Engines::founded(3);
     engines.hang(3, true);

@@ -107,19 +107,21 @@ impl Calls {
     }
 
     /// Fails the calls whose deadline has passed. `explain` builds the error for commands and
-    /// reads.
+    /// reads. `silent` lists the group's hosts that have sent nothing for an election timeout.
     pub(crate) fn expire(
         &mut self,
         now: Duration,
         peers: &Peers,
+        silent: &[u64],
         out: &mut Outbox,
         explain: impl Fn(ErrorKind) -> Error,
     ) {
         self.end_cancelled(out);
         self.proposals.expire(now, out, &explain);
         self.reads.expire(now, out, &explain);
-        self.waits
-            .finish(out, |wait| (wait.deadline <= now).then(|| Err(wait.until.timeout(peers))));
+        self.waits.finish(out, |wait| {
+            (wait.deadline <= now).then(|| Err(wait.until.timeout(peers, silent)))
+        });
     }
 
     /// Fails all calls, because this host cannot continue.

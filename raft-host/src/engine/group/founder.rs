@@ -124,7 +124,7 @@ impl Founder {
         });
         let Context { peers, out, clocks, .. } = context;
         let explain = |kind| peers.timeout_error(kind, reason, self.reported_missing.clone());
-        pending_member.calls.expire(clocks.now, peers, out, explain);
+        pending_member.calls.expire(clocks.now, peers, &[], out, explain);
         self.complete(pending_member, context)
     }
 

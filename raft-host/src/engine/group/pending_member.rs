@@ -128,7 +128,7 @@ impl PendingMember {
             _ => "no leader: this host is not a member yet. Add it with add_member on a member",
         };
         let Context { peers, out, clocks, .. } = context;
-        self.calls.expire(clocks.now, peers, out, |kind| {
+        self.calls.expire(clocks.now, peers, &[], out, |kind| {
             peers.timeout_error(kind, reason, silent.clone())
         });
     }

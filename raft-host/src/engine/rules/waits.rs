@@ -193,7 +193,7 @@ impl Until {
         matches!(self, Self::Votes(_) | Self::LeadershipChanges(_) | Self::OthersHave(_))
     }
 
-    pub(crate) fn timeout(&self, peers: &Peers) -> Error {
+    pub(crate) fn timeout(&self, peers: &Peers, silent: &[u64]) -> Error {
         let (kind, reason) = match self {
             Self::Restored => (
                 ErrorKind::OutcomeUnknown,
@@ -231,8 +231,8 @@ impl Until {
             }
             Self::OthersHave(_) => (
                 ErrorKind::NotAccepted,
-                "stopping this member would leave no majority of voters that are running and \
-                 caught up"
+                "this member cannot confirm that enough other voters are running and caught up, so \
+                 its stop may leave no majority"
                     .to_owned(),
             ),
             Self::Saved(_) => (
@@ -240,11 +240,15 @@ impl Until {
                 "the snapshot was not stored before the timeout".to_owned(),
             ),
         };
-        let awaited = match *self {
-            Self::Leads(host) | Self::Votes(host) | Self::HasRole { host, .. } => Some(host),
-            _ => None,
+        let to_blame = match *self {
+            Self::Leads(host) | Self::Votes(host) | Self::HasRole { host, .. }
+                if peers.directory.last_error(host).is_some() =>
+            {
+                vec![host.0]
+            }
+            Self::OthersHave(_) => silent.to_vec(),
+            _ => Vec::new(),
         };
-        let silent = awaited.filter(|host| peers.directory.last_error(*host).is_some());
-        peers.timeout_error(kind, &reason, silent.map(|host| host.0).into_iter().collect())
+        peers.timeout_error(kind, &reason, to_blame)
     }
 }

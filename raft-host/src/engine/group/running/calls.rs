@@ -224,7 +224,7 @@ impl Running {
             && self.is_majority(|voter| self.health_of(voter, context).is_running());
         let unwell = are_followers_unwell.then(|| self.why_no_commit(context));
         let Context { peers, out, clocks, .. } = context;
-        self.calls.expire(clocks.now, peers, out, |kind| {
+        self.calls.expire(clocks.now, peers, &silent, out, |kind| {
             let reason = match kind {
                 _ if has_leader && is_disk_full => {
                     "the call timed out because this host's disk is full"
