@@ -108,6 +108,17 @@ fn failing_leader_task_rotates_leadership_through_all_voters_with_backoff() {
 }
 
 #[test]
+fn a_failing_leader_task_also_goes_round_the_voters_that_are_not_preferred() {
+    let mut engines = Engines::founded_with(4, 1, |options| options.preferred_leaders = vec![1, 3]);
+    let mut leader = 1;
+    // The later waits are longer than the time after which a leader returns its group.
+    for expected in [2, 3, 4, 1].repeat(6) {
+        leader = fail_task(&mut engines, leader);
+        assert_eq!(leader, expected);
+    }
+}
+
+#[test]
 fn the_only_voter_begins_a_new_term_after_its_leader_task_fails() {
     let mut engines = Engines::founded(1);
     assert_eq!(fail_task(&mut engines, 1), 1);

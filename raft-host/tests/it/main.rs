@@ -37,6 +37,7 @@ mod options;
 mod orchestration;
 mod overload;
 mod pair;
+mod preferred_leaders;
 mod probe;
 mod progress;
 mod proxy;

@@ -14,6 +14,18 @@ fn an_initial_member_with_host_id_zero_is_rejected() {
 }
 
 #[test]
+fn a_preferred_leader_that_no_host_can_be_is_refused() {
+    let cluster = Cluster::new(&[1]);
+    for id in [0, 1 << 63] {
+        let mut options = cluster.options(1);
+        options.preferred_leaders = vec![1, id];
+        let error = Host::open(&cluster.folder, &options).unwrap_err();
+        assert_eq!(error.kind, ErrorKind::Misuse);
+        assert!(error.reason.contains(&format!("`preferred_leaders` lists {id}")), "{error}");
+    }
+}
+
+#[test]
 fn an_election_timeout_of_duration_max_is_refused() {
     let cluster = Cluster::new(&[1]);
     let mut options = cluster.options(1);

@@ -37,6 +37,8 @@ pub(crate) struct HostState {
     /// The host ids and addresses in this host's `members` option, if they differ from the
     /// cluster's initial members.
     pub(crate) list: Option<Vec<(u64, u64)>>,
+    /// The option `preferred_leaders` for the host's next start.
+    pub(crate) preferred: Vec<u64>,
     pub(crate) folder: FolderState,
     /// `None` if the host keeps no replay file.
     pub(crate) process: Option<Arc<Process>>,
@@ -107,6 +109,7 @@ impl HostState {
             place,
             id: place as u64 + 1,
             list: None,
+            preferred: Vec::new(),
             folder: FolderState::default(),
             process: plan.has(Feature::CrashingCommand).then(Process::new),
             databases: random.percent(40).then(new_databases),
@@ -181,6 +184,7 @@ impl Simulator {
             options.balance_leaders = true;
             options.persist_interval = Some(options.election_timeout * host as u32);
         }
+        options.preferred_leaders.clone_from(&state.preferred);
         // Never expire request ids. With a time limit, a host with a wrong clock could expire them
         // too early.
         options.request_window = Duration::MAX;

@@ -18,7 +18,7 @@ const COST: u64 = 10 * MILLIS;
 const LOAD_TIME: u64 = 20 * SECONDS;
 
 /// A state machine that counts its commands.
-struct Counter(Arc<AtomicU64>);
+pub(crate) struct Counter(pub(crate) Arc<AtomicU64>);
 
 impl StateMachine for Counter {
     fn apply(&mut self, _command: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {

@@ -23,6 +23,7 @@
 //! | `promises` | a separate run that compares all replies with the disk, and cuts the power |
 //! | `lasting` | a separate test of a lasting overload between distant hosts |
 //! | `failover` | separate tests of killed leaders, and of leaders whose connections close |
+//! | `sites` | separate tests of `preferred_leaders`, with a far host or an unfit preferred one |
 //! | `exemptions` | every case in which a check is skipped, widened or forgiven, and why |
 //!
 //! | variable | meaning |
@@ -63,6 +64,7 @@ mod promises;
 mod rest;
 mod roster;
 mod simulator;
+mod sites;
 mod space;
 
 use std::collections::BTreeMap;

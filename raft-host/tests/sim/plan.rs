@@ -144,6 +144,8 @@ features! {
     Drain = ("drain", 25),
     /// A separate run with power cuts during syncs comes first: see the module `promises`.
     Promises = ("promises", 25),
+    /// The hosts have the option `preferred_leaders`, and the operator changes it host by host.
+    PreferredLeaders = ("preferred-leaders", 20),
 }
 
 /// The features from this position on are drawn from a generator of their own. Add a new feature at

@@ -6,6 +6,7 @@ use raftcore_log::PowerLoss;
 
 use crate::exemptions::allowed;
 use crate::failure::check;
+use crate::plan::Feature;
 use crate::roster::{list, place};
 use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, trace};
 
@@ -210,6 +211,11 @@ impl Simulator {
         self.repair();
         self.end_clone();
         self.end_second_cluster();
+        if self.plan.has(Feature::PreferredLeaders) {
+            // The restart also ends the limits that earlier returns and hand-overs have reached.
+            self.prefer_same_hosts();
+            (0..HOSTS).for_each(|host| self.restart(host));
+        }
         for host in 0..HOSTS {
             self.correct_list(host);
             self.set_clock(host, 0);

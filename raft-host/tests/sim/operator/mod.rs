@@ -11,6 +11,7 @@ mod disasters;
 mod folders;
 mod limits;
 mod members;
+mod preferences;
 mod programs;
 mod recovery;
 mod restores;
@@ -93,6 +94,9 @@ impl Simulator {
     pub(crate) fn run(&mut self) {
         trace!(self, "{}", self.plan);
         self.world.add(0, Event::Sample);
+        if self.plan.has(Feature::PreferredLeaders) {
+            self.prefer_same_hosts();
+        }
         self.found();
         self.operator.is_active = true;
         self.operator.end = self.world.now + RUN_TIMEOUTS * self.plan.timeout;
@@ -110,6 +114,9 @@ impl Simulator {
             self.run_for(self.plan.timeout);
         }
         self.converge();
+        if self.plan.has(Feature::PreferredLeaders) {
+            self.check_returns();
+        }
         if self.plan.has(Feature::Clock) {
             self.check_time_advances();
         }
@@ -272,6 +279,7 @@ impl Simulator {
             Feature::OldJoiner => self.add_old_program(group, host),
             Feature::LateOpen => self.return_to_unknown_leader(group, host),
             Feature::Learners => self.add_learner(group),
+            Feature::PreferredLeaders => self.change_preferred(host),
             // These features configure the whole simulation run, so the operator has no action to
             // take for them.
             Feature::FounderList
