@@ -1,17 +1,9 @@
 # Three members of examples/host/store-axum, for Kubernetes 1.32 or later.
 # docs/src/deployment.md has the steps.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: store-members
-data:
-  # The wanted hosts: one line for each of the StatefulSet's replicas. A pod that is not listed
-  # leaves the cluster when it stops, and discards its copy of the data.
-  members: |
-    1=store-1.store-peers:7100
-    2=store-2.store-peers:7100
-    3=store-3.store-peers:7100
----
+#
+# The list of hosts is in members.yml. Keep it out of this file, and out of the same Helm release:
+# if a shorter list and fewer `replicas` are applied together, the pods stop before the list reaches
+# them. They remain voters, which can cost the quorum.
 apiVersion: v1
 kind: Service
 metadata:
@@ -53,6 +45,7 @@ metadata:
   name: store
 spec:
   serviceName: store-peers
+  # Lower this only after the shorter list of members.yml has reached the pods.
   replicas: 3
   # The pod's ordinal is the host's id, and ids start at 1.
   ordinals: {start: 1}

@@ -120,10 +120,9 @@ class Systemd(Case):
 class Kubernetes(StatefulSet):
     def test_the_manifest_follows_the_kubernetes_schemas(self) -> None:
         for version in ("1.32", "1.37"):
-            done = self.execute(
-                "kubernetes-validate", "--strict", "-k", version, DEPLOY / "kubernetes.yml"
-            )
-            self.assertEqual((done.returncode, done.stdout.count(" passed ")), (0, 5), done)
+            for name, count in (("kubernetes.yml", 4), ("members.yml", 1)):
+                done = self.execute("kubernetes-validate", "--strict", "-k", version, DEPLOY / name)
+                self.assertEqual((done.returncode, done.stdout.count(" passed ")), (0, count), done)
         labels = self.set["template"]["metadata"]["labels"]
         for spec in self.objects.values():
             self.assertEqual(spec["selector"].get("matchLabels", spec["selector"]), labels)

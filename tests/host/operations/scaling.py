@@ -4,6 +4,7 @@ import http.client
 import itertools
 import json
 import os
+import re
 import shutil
 import signal
 import threading
@@ -14,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from processes import PATIENCE_SECONDS, wait_until
-from stateful_set import HOSTS, POSSIBLE_HOSTS, StatefulSet, fetch
+from stateful_set import HOSTS, POSSIBLE_HOSTS, StatefulSet, fetch, section
 from support import REFUSED
 
 FIVE = (1, 2, 3, 4, 5)
@@ -54,6 +55,9 @@ class Writer(threading.Thread):
 class KeptSet(StatefulSet):
     def setUp(self) -> None:
         super().setUp()
+        self.install()
+
+    def install(self) -> None:
         self.start_set()
         certificates = (f"{host}={self.name(host)}" for host in POSSIBLE_HOSTS[3:])
         self.must("raftcore", "certs", "add", self.folder / "tls", *certificates)
@@ -192,6 +196,52 @@ class Scaling(KeptSet):
         self.start(leader, self.pods[leader])
         self.wait_for_probe("readinessProbe")
         return not was_finished
+
+
+class Applying(KeptSet):
+    """Installs and scales with the guide's commands, and with edited copies of the manifests."""
+
+    def install(self) -> None:
+        self.add_pod_networks()
+        self.follow("Kubernetes")
+        fetch("10.77.0.11:8100", "PUT", "/keys/a", "before")
+
+    def edit_manifests(self, hosts: tuple[int, ...]) -> None:
+        lines = "".join(f"    {line}\n" for line in self.list_of(hosts).splitlines())
+        for name, old, new in (
+            ("members.yml", r"(    \d=.*\n)+", lines),
+            ("kubernetes.yml", r"replicas: \d", f"replicas: {len(hosts)}"),
+        ):
+            path = self.folder / name
+            path.write_text(re.sub(old, new, path.read_text()))
+
+    def scale_as_told(self, paragraph: str, hosts: tuple[int, ...]) -> None:
+        """Applies the files in the order of the guide's paragraph that begins with these words."""
+        self.edit_manifests(hosts)
+        [text] = (it for it in section("Scale").split("\n\n") if it.startswith(paragraph))
+        for name in re.findall(r"apply\s`(\S+)`", text):
+            self.apply(name)
+            self.deliver_list(*self.running())
+        self.assertEqual(self.running(), list(hosts))
+        self.wait_for_voters(hosts)
+        self.assertEqual(fetch(f"10.77.0.1{hosts[-1]}:8100", "GET", "/keys/a"), "before")
+
+    def test_the_steps_of_the_guide_install_and_scale_up_and_down(self) -> None:
+        self.follow("Scale")
+        self.scale_as_told("Then list them", FIVE)
+        self.scale_as_told("To scale down", (1,))
+
+    def test_a_quorum_that_a_late_list_has_cost_returns_with_the_old_list(self) -> None:
+        self.edit_manifests((1,))
+        self.apply("members.yml")
+        # `replicas` is lowered at once. Both hooks see the old list, and ask before a pod stops.
+        hook = self.container["lifecycle"]["preStop"]
+        wait_until("preStop", lambda: all(self.probe(host, hook) == 0 for host in (2, 3)))
+        self.scale(1)
+        self.deliver_list(1)
+        wait_until("no leader", lambda: self.status(1)["leader"] is None)
+        self.assertEqual(len(self.status(1)["members"]), 3)
+        self.scale_as_told("Then list them", HOSTS)
 
 
 class Leaving(KeptSet):

@@ -1,4 +1,4 @@
-"""Stands in for Kubernetes, and runs the commands of examples/deploy/kubernetes.yml."""
+"""Stands in for Kubernetes, and runs the commands of the manifests in examples/deploy."""
 
 import re
 import shutil
@@ -25,17 +25,28 @@ def fetch(address: str, method: str, path: str, body: str = "") -> str:
     return text
 
 
+def section(heading: str) -> str:
+    """Returns the text under a heading of the guide's deployment page."""
+    page = (ROOT / "docs/src/deployment.md").read_text().replace("\\\n", "")
+    return page.split(f"# {heading}\n")[1].split("\n#")[0]
+
+
 class StatefulSet(Case):
     sidecar_options: tuple[str, ...] = ()
 
     def setUp(self) -> None:
         super().setUp()
-        self.config, *objects = yaml.safe_load_all((DEPLOY / "kubernetes.yml").read_text())
+        # The operator's copies, which a test may edit and apply.
+        for name in ("members.yml", "kubernetes.yml"):
+            shutil.copy(DEPLOY / name, self.folder)
+        self.config = yaml.safe_load((DEPLOY / "members.yml").read_text())
+        objects = yaml.safe_load_all((DEPLOY / "kubernetes.yml").read_text())
         self.objects = {(it["kind"], it["metadata"]["name"]): it["spec"] for it in objects}
         self.set = self.objects["StatefulSet", "store"]
         [self.container] = self.set["template"]["spec"]["containers"]
         [self.sidecar] = self.set["template"]["spec"]["initContainers"]
         self.pods: dict[int, list[str]] = {}
+        self.applied_list: str | None = None
         for host in HOSTS:
             self.give_list(host, self.config["data"]["members"])
 
@@ -107,12 +118,15 @@ class StatefulSet(Case):
         handler = self.container[name]
         wait_until(name, lambda: all(self.probe(host, handler) == 0 for host in self.running()))
 
-    def start_set(self) -> None:
-        """Starts three members in a network for more, and writes the value "before"."""
+    def add_pod_networks(self) -> None:
         network = Network(self)
         for host in POSSIBLE_HOSTS:
             self.pods[host] = network.add_pod(f"10.77.0.1{host}")
             network.names.records[f"{self.name(host)}.{DOMAIN}"] = f"10.77.0.1{host}"
+
+    def start_set(self) -> None:
+        """Starts three members in a network for more, and writes the value "before"."""
+        self.add_pod_networks()
         certificates = (f"{host}={self.name(host)}" for host in HOSTS)
         self.must("raftcore", "certs", "init", self.folder / "tls", *certificates)
         self.scale(3)
@@ -125,11 +139,27 @@ class StatefulSet(Case):
             if host not in self.running():
                 self.start(host, self.pods[host])
 
+    def apply(self, name: str) -> None:
+        """Applies the operator's copy of a manifest. A new pod gets the applied list at once, and a
+        running pod only with `deliver_list`."""
+        for it in yaml.safe_load_all((self.folder / name).read_text()):
+            if it["kind"] == "ConfigMap":
+                self.applied_list = it["data"]["members"]
+            elif it["kind"] == "StatefulSet":
+                replicas = it["spec"]["replicas"]
+                if surplus := [host for host in self.running() if host > replicas]:
+                    self.delete(*surplus)
+                self.deliver_list(*(host for host in self.pods if host not in self.running()))
+                self.scale(replicas)
+
+    def deliver_list(self, *hosts: int) -> None:
+        assert self.applied_list, "no pod starts without its ConfigMap"
+        for host in hosts:
+            self.give_list(host, self.applied_list)
+
     def follow(self, heading: str) -> None:
         """Runs the commands under a heading of the guide's deployment page."""
-        page = (ROOT / "docs/src/deployment.md").read_text().replace("\\\n", "")
-        section = page.split(f"\n### {heading}\n")[1].split("\n#")[0]
-        for block in re.findall(r"(?s)```sh\n(.*?)```", section):
+        for block in re.findall(r"(?s)```sh\n(.*?)```", section(heading)):
             for line in block.splitlines():
                 self.play(line)
 
@@ -146,6 +176,10 @@ class StatefulSet(Case):
                 "--wait=false",
             ]:
                 self.stop(*self.running())
+            case ["kubectl", "apply", "-f", "members.yml" | "kubernetes.yml" as name]:
+                self.apply(name)
+            case ["kubectl", "create", "secret", "generic", "store-tls", "--from-file=tls", *_]:
+                pass  # The pods read that folder itself.
             case ["kubectl", "scale", "statefulset", "store", replicas]:
                 self.assertEqual(self.running(), [], "their hooks could wait for ten minutes")
                 self.scale(int(replicas.removeprefix("--replicas=")))
@@ -165,7 +199,7 @@ class StatefulSet(Case):
                     command = self.pods[host] + command
                 # On a terminal the operator would confirm the prompt, so pass --yes instead.
                 self.shell(" ".join(command + ["--yes"] * ("-it" in flags)))
-            case ["raftcore", *_]:
+            case ["raftcore" | "mkdir" | "cp", *_]:
                 self.shell(line)
             case _:
                 self.assertRegex(line, r"kubectl (apply|wait|delete pod) ")
