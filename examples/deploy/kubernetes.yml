@@ -72,6 +72,14 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {app: store}
+      # Prefers an even spread over the zones, but guarantees nothing: one zone can get a majority.
+      # Check where the pods run. DoNotSchedule could leave a pod pending while a zone is down.
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app: store}
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -120,6 +128,7 @@ spec:
             - {name: STORE_HTTP, value: "0.0.0.0:8100"}
             - {name: STORE_FOLDER, value: /data/store}
             - {name: STORE_TLS, value: /tls}
+            # No preferred leaders are set, because a pod's ordinal does not fix its zone.
           ports:
             - {name: raft, containerPort: 7100}
             - {name: http, containerPort: 8100}

@@ -137,6 +137,13 @@ class Kubernetes(StatefulSet):
         self.assertIn(volume, self.set["template"]["spec"]["volumes"])
         self.assertEqual(set(self.set["persistentVolumeClaimRetentionPolicy"].values()), {"Retain"})
 
+    def test_the_pods_prefer_different_zones_and_no_leader(self) -> None:
+        [spread] = self.set["template"]["spec"]["topologySpreadConstraints"]
+        self.assertEqual(spread["topologyKey"], "topology.kubernetes.io/zone")
+        self.assertEqual(spread["whenUnsatisfiable"], "ScheduleAnyway")
+        self.assertEqual(spread["labelSelector"], self.set["selector"])
+        self.assertNotIn("STORE_PREFERRED_LEADERS", [it["name"] for it in self.container["env"]])
+
     def test_the_hook_can_hold_a_pod_for_ten_minutes_while_the_sidecar_runs(self) -> None:
         hook = self.container["lifecycle"]["preStop"]["exec"]["command"]
         self.assertEqual(hook[hook.index("--timeout") + 1], "600")
