@@ -15,7 +15,7 @@ import yaml  # type: ignore[import-untyped, import-not-found, unused-ignore]
 
 from pods import DOMAIN, Network
 from processes import wait_until
-from stateful_set import DEPLOY, HOSTS, StatefulSet, fetch
+from stateful_set import DEPLOY, HOSTS, StatefulSet, fetch, section
 from support import REFUSED, ROOT, Case
 
 
@@ -240,6 +240,37 @@ class Kubernetes(StatefulSet):
         self.start_set()
         self.assertEqual(fetch("10.77.0.12:8100", "GET", "/keys/a"), "before")
         self.kill(1, 3)
+        self.follow("Stop all hosts")
+        self.follow("Recover a lost quorum")
+        self.assert_all_vote_and_read("before")
+
+    def test_the_pod_of_a_dead_node_moves_with_its_volume(self) -> None:
+        self.start_set()
+        self.power_off(3, has_local_volume=False)
+        self.follow("Release the pod of a dead node", node="node-3")
+        self.assertEqual(self.running(), list(HOSTS))
+        self.assert_all_vote_and_read("before")
+
+    def test_the_local_volume_of_a_dead_node_is_replaced_while_the_others_have_a_quorum(
+        self,
+    ) -> None:
+        self.start_set()
+        self.power_off(3, has_local_volume=True)
+        self.follow("Release the pod of a dead node", node="node-3")
+        fetch("10.77.0.11:8100", "PUT", "/keys/a", "meanwhile")
+        self.follow("Replace a local volume")
+        self.assert_all_vote_and_read("meanwhile")
+
+    def test_two_dead_nodes_forbid_replacing_a_volume_and_do_not_block_the_recovery(self) -> None:
+        self.start_set()
+        self.assertEqual(fetch("10.77.0.12:8100", "GET", "/keys/a"), "before")
+        self.power_off(1, 3, has_local_volume=True)
+        [check] = re.findall(r"kubectl exec \S+ -- (.*)", section("Replace a local volume"))
+        wait_until(check, lambda: self.probe(2, {"exec": {"command": check.split()}}) == REFUSED)
+        for heading in ("Stop all hosts", "Recover a lost quorum"):
+            self.assertIn("(#release-the-pod-of-a-dead-node)", section(heading))
+        for node in ("node-1", "node-3"):
+            self.follow("Release the pod of a dead node", node=node)
         self.follow("Stop all hosts")
         self.follow("Recover a lost quorum")
         self.assert_all_vote_and_read("before")

@@ -46,7 +46,11 @@ class StatefulSet(Case):
         [self.container] = self.set["template"]["spec"]["containers"]
         [self.sidecar] = self.set["template"]["spec"]["initContainers"]
         self.pods: dict[int, list[str]] = {}
+        self.replicas = 0
         self.applied_list: str | None = None
+        # The hosts whose pod is still on a dead node, and those whose claim is bound to one.
+        self.terminating: set[int] = set()
+        self.stranded: set[int] = set()
         for host in HOSTS:
             self.give_list(host, self.config["data"]["members"])
 
@@ -110,6 +114,12 @@ class StatefulSet(Case):
     def kill(self, *hosts: int) -> None:
         self.cluster.kill(*hosts, *(f"sidecar-{host}" for host in hosts))
 
+    def power_off(self, *hosts: int, has_local_volume: bool) -> None:
+        """Kills the nodes of these hosts. Host N runs on the node `node-N`."""
+        self.kill(*hosts)
+        self.terminating.update(hosts)
+        self.stranded.update(hosts if has_local_volume else ())
+
     def probe(self, host: int, handler: Any) -> int:
         command = [self.in_pod(host, word) for word in handler["exec"]["command"]]
         return self.execute(*self.pods[host], *command).returncode
@@ -135,8 +145,9 @@ class StatefulSet(Case):
 
     def scale(self, replicas: int) -> None:
         self.stop(*(host for host in self.running() if host > replicas))
+        self.replicas = replicas
         for host in range(1, replicas + 1):
-            if host not in self.running():
+            if host not in (*self.running(), *self.terminating, *self.stranded):
                 self.start(host, self.pods[host])
 
     def apply(self, name: str) -> None:
@@ -157,11 +168,11 @@ class StatefulSet(Case):
         for host in hosts:
             self.give_list(host, self.applied_list)
 
-    def follow(self, heading: str) -> None:
+    def follow(self, heading: str, node: str = "") -> None:
         """Runs the commands under a heading of the guide's deployment page."""
         for block in re.findall(r"(?s)```sh\n(.*?)```", section(heading)):
             for line in block.splitlines():
-                self.play(line)
+                self.play(line.replace("NODE", node))
 
     def play(self, line: str) -> None:
         """Stands in for kubectl: pods are processes, and volumes are folders."""
@@ -183,10 +194,20 @@ class StatefulSet(Case):
             case ["kubectl", "scale", "statefulset", "store", replicas]:
                 self.assertEqual(self.running(), [], "their hooks could wait for ten minutes")
                 self.scale(int(replicas.removeprefix("--replicas=")))
-            case ["kubectl", "delete", "pvc", *claims]:
-                for claim in claims:
-                    shutil.rmtree(self.folder / claim.replace("data-store-", "data-"))
+            case ["kubectl", "wait", "--for=delete", "pod", "-l", "app=store", _]:
+                self.assertEqual(self.terminating, set(), "the pods of dead nodes stay")
+            case ["kubectl", "taint", "nodes", node, taint]:
+                self.assertRegex(taint, r"^node\.kubernetes\.io/out-of-service=\w+:NoExecute$")
+                self.terminating.remove(int(node.removeprefix("node-")))
+                self.scale(self.replicas)
+            case ["kubectl", "delete", "pvc", *words]:
+                for claim in (it for it in words if it != "--wait=false"):
+                    self.delete_claim(int(claim.removeprefix("data-store-")))
+            case ["kubectl", "delete", "pod", pod] if not pod.endswith("-tool"):
+                self.assertNotIn(int(pod.removeprefix("store-")), self.running())
+                self.scale(self.replicas)
             case ["kubectl", "rollout", "status", "statefulset", "store"]:
+                self.assertEqual(len(self.running()), self.replicas, "a pod cannot start")
                 self.wait_for_probe("readinessProbe")
             case ["kubectl", "exec", *words]:
                 *flags, pod = words[: words.index("--")]
@@ -203,6 +224,11 @@ class StatefulSet(Case):
                 self.shell(line)
             case _:
                 self.assertRegex(line, r"kubectl (apply|wait|delete pod) ")
+
+    def delete_claim(self, host: int) -> None:
+        self.assertNotIn(host, (*self.running(), *self.terminating), "a pod holds the claim")
+        shutil.rmtree(self.folder / f"data-{host}")
+        self.stranded.discard(host)
 
     def shell(self, line: str) -> None:
         self.must("sh", "-c", f"cd {self.folder} && {line}")
