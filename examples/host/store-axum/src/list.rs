@@ -28,9 +28,13 @@ pub(crate) fn has_address(list: &List, address: &str) -> bool {
     list.values().any(|listed| listed.eq_ignore_ascii_case(address.trim()))
 }
 
+pub(crate) fn host_id(text: &str) -> Option<u64> {
+    text.trim().parse().ok().filter(|id| (1..1 << 63).contains(id))
+}
+
 fn host(entry: &str) -> Option<(u64, &str)> {
     let (id, address) = entry.split_once('=')?;
-    let id = id.trim().parse().ok().filter(|id| (1..1 << 63).contains(id))?;
+    let id = host_id(id)?;
     let address = address.trim();
     let (name, port) = address.rsplit_once(':')?;
     let is_name =

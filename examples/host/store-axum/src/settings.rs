@@ -9,6 +9,13 @@
 //! | `STORE_HTTP` | where it listens for clients | port 8100 + N of the loopback |
 //! | `STORE_FOLDER` | its data folder | `store-N` |
 //! | `STORE_TLS` | a folder with the files that `raftcore certs` makes | no TLS |
+//! | `STORE_PREFERRED_LEADERS` | the hosts that should lead, as `1,2` | none |
+//! | `STORE_ELECTION_TIMEOUT` | the election timeout in seconds, as `0.3` | 1 |
+//! | `STORE_FIRST_START` | `auto`, `join` or `found` | `auto` |
+//! | `STORE_CLUSTER` | the cluster's name | none |
+//!
+//! The last four set the host's options of the same names, and count as unset if they are empty.
+//! Never leave `found` in a file: hosts that have lost their disks could found a second cluster.
 //!
 //! The listed hosts are added to the option `members`, so that emptied founders wait for them, and
 //! found no second cluster:
@@ -19,8 +26,10 @@
 //! - If another host has taken an unlisted founder's address, `first_start` is set to `Join`.
 //! - If the list is invalid, a host with an empty folder does not start. Any other that has
 //!   `STORE_LISTEN` starts, with `first_start` set to `Join`.
+//!
+//! In both cases, `Join` overrides `STORE_FIRST_START`.
 
-use std::env;
+use std::env::{self, VarError};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -50,12 +59,69 @@ impl Settings {
             certificate: folder.join(format!("host-{id}.pem")),
             key: folder.join(format!("host-{id}.key")),
         });
+        // This comes before the list, whose guards must have the last word on `first_start`.
+        set_optional(&mut options)?;
         let folder = env::var_os("STORE_FOLDER").unwrap_or_else(|| format!("store-{id}").into());
         if let Some(path) = env::var_os("STORE_MEMBERS_FILE") {
             add_listed_hosts(&mut options, path.as_ref(), folder.as_ref())?;
         }
+        if options.first_start == FirstStart::Found && !options.members.contains_key(&id) {
+            return Err(format!("STORE_FIRST_START: host {id} is no founder, so write join"));
+        }
         let http = env::var("STORE_HTTP").unwrap_or_else(|_| format!("127.0.0.1:{}", 8100 + id));
         Ok(Self { folder: folder.into(), options, http })
+    }
+}
+
+/// Sets the options that keep the host's default unless their variable has a value.
+fn set_optional(options: &mut Options) -> Result<(), String> {
+    if let Some(hosts) = variable("STORE_PREFERRED_LEADERS", "host ids such as 1,2", host_ids)? {
+        options.preferred_leaders = hosts;
+    }
+    if let Some(time) = variable("STORE_ELECTION_TIMEOUT", "0.01 to 86400 seconds", timeout)? {
+        options.election_timeout = time;
+    }
+    if let Some(start) = variable("STORE_FIRST_START", "auto, join or found", first_start)? {
+        options.first_start = start;
+    }
+    let name = |text: &str| (text.len() <= 255).then(|| text.to_owned());
+    options.cluster = variable("STORE_CLUSTER", "a name of at most 255 bytes", name)?;
+    Ok(())
+}
+
+/// Parses a variable, unless it is unset or empty. `expected` describes the valid values.
+fn variable<T>(
+    name: &str,
+    expected: &str,
+    parse: impl Fn(&str) -> Option<T>,
+) -> Result<Option<T>, String> {
+    match env::var(name).as_deref().map(str::trim) {
+        Ok("") | Err(VarError::NotPresent) => Ok(None),
+        Ok(text) => match parse(text) {
+            None => Err(format!("{name}: write {expected} instead of {text:?}")),
+            value => Ok(value),
+        },
+        Err(VarError::NotUnicode(_)) => Err(format!("{name}: write {expected}, in UTF-8")),
+    }
+}
+
+fn host_ids(text: &str) -> Option<Vec<u64>> {
+    text.split(',').map(list::host_id).collect()
+}
+
+fn timeout(text: &str) -> Option<Duration> {
+    text.parse()
+        .ok()
+        .filter(|seconds| (0.01..=86400.0).contains(seconds))
+        .map(Duration::from_secs_f64)
+}
+
+fn first_start(text: &str) -> Option<FirstStart> {
+    match text.to_ascii_lowercase().as_str() {
+        "auto" => Some(FirstStart::Auto),
+        "join" => Some(FirstStart::Join),
+        "found" => Some(FirstStart::Found),
+        _ => None,
     }
 }
 
