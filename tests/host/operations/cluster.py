@@ -54,6 +54,8 @@ class Ledger(Case):
         self.certificates = self.folder / "certificates"
         self.addresses: dict[int, str] = {}
         self.founders: tuple[int, ...] = ()
+        # The command under which a host runs, if it has one.
+        self.prefixes: dict[int, tuple[str, ...]] = {}
         self.running = self.cluster.running
         self.keys = itertools.count()
         self.acknowledged: list[Write] = []
@@ -100,7 +102,7 @@ class Ledger(Case):
             members = ",".join(self.members())
             tls, clients = self.folder / f"tls-{host}", f"127.0.0.1:{8100 + host}"
             command = (LEDGER, host, self.data(host), tls, clients, members, program)
-            self.cluster.start(host, *command, env=env)
+            self.cluster.start(host, *self.prefixes.get(host, ()), *command, env=env)
 
     def destroy(self, *hosts: int) -> None:
         """Kills hosts, and removes their data folders."""

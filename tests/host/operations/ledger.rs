@@ -7,8 +7,9 @@
 //! service has no administrative calls: operators must use the `raftcore` tool. The service closes
 //! the host when its standard input ends. The environment variable `LEDGER_FIRST_START` may be
 //! `found` (create a new cluster) or `join`, and `LEDGER_CLUSTER` and `LEDGER_LISTEN` set those
-//! options. `LEDGER_GROUPS` lists the groups to open with their founders, as in `1=1,2,3 2=1,4`. A
-//! line for another group than 1 begins with `in GROUP`.
+//! options, as do `LEDGER_PREFERRED_LEADERS` (`1,2`) and `LEDGER_BALANCE_LEADERS` (`on`).
+//! `LEDGER_GROUPS` lists the groups to open with their founders, as in `1=1,2,3 2=1,4`. A line for
+//! another group than 1 begins with `in GROUP`.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -135,6 +136,10 @@ fn options(id: u64, members: &str, tls: &Path) -> Result<Options, Box<dyn Error>
     };
     options.cluster = env::var("LEDGER_CLUSTER").ok();
     options.listen = env::var("LEDGER_LISTEN").ok();
+    if let Ok(hosts) = env::var("LEDGER_PREFERRED_LEADERS") {
+        options.preferred_leaders = hosts.split(',').map(str::parse).collect::<Result<_, _>>()?;
+    }
+    options.balance_leaders = env::var("LEDGER_BALANCE_LEADERS").is_ok_and(|it| it == "on");
     options.timeout = Duration::from_secs(3);
     // Snapshot often, so that restarts and new members use snapshots.
     options.snapshot_entries = 100;
@@ -157,7 +162,7 @@ fn run() -> Result<(), Box<dyn Error>> {
     };
     let options = options(id.parse()?, members, tls.as_ref())?;
     let host = Host::open(folder, &options)?;
-    let mut groups = BTreeMap::new();
+    let mut wanted = Vec::new();
     for word in env::var("LEDGER_GROUPS").as_deref().unwrap_or("1=").split(' ') {
         let (id, founders) = word.split_once('=').ok_or("a group is ID=FOUNDERS")?;
         let machine = Ledger { program, version: 1, entries: String::new() };
@@ -167,8 +172,10 @@ fn run() -> Result<(), Box<dyn Error>> {
             new = new
                 .with_members(options.members.clone().into_iter().filter(|it| is_founder(&it.0)));
         }
-        groups.extend(host.groups([new])?.into_iter().map(|group| (group.id(), group)));
+        wanted.push(new);
     }
+    let groups: BTreeMap<_, _> =
+        host.groups(wanted)?.into_iter().map(|group| (group.id(), group)).collect();
     let listener = TcpListener::bind(clients)?;
     thread::spawn(move || {
         for client in listener.incoming().flatten() {

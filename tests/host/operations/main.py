@@ -14,9 +14,19 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from processes import OWN_NETWORK
+from support import MEASURED
 
 AT_A_TIME = int(os.environ.get("JOBS", "4"))
-MODULES = ("scaling", "lifetime", "founders", "deployment", "faults", "advice", "differing")
+MODULES = (
+    "scaling",
+    "sites",
+    "lifetime",
+    "founders",
+    "deployment",
+    "faults",
+    "advice",
+    "differing",
+)
 
 
 def names(test: unittest.TestSuite | unittest.TestCase) -> list[str]:
@@ -32,7 +42,8 @@ def passes(name: str) -> bool:
         command, cwd=Path(__file__).parent, text=True, capture_output=True, check=False
     )
     verdict = f"{done.stdout}{done.stderr}FAILED" if done.returncode else "ok"
-    print(f"{verdict} {name} ({time.monotonic() - began:.0f} s)", flush=True)
+    figures = "".join(f"\n{it}" for it in done.stdout.splitlines() if it.startswith(MEASURED))
+    print(f"{verdict} {name} ({time.monotonic() - began:.0f} s){figures}", flush=True)
     return done.returncode == 0
 
 

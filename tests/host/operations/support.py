@@ -15,6 +15,8 @@ REFUSED, NOT_RUNNING, UNKNOWN, NOT_CONFIRMED = 1, 3, 4, 5
 # one of these to fail tolerates successful attempts while it waits. If a test expects any other
 # subcommand to fail, one successful attempt fails the test.
 PROBES = ("ready", "alive", "verify")
+# `main.py` shows the lines that begin with this even if their test has passed.
+MEASURED = "  measured: "
 
 
 class Case(ClusterTest):
