@@ -78,7 +78,7 @@ RUST_EXAMPLES = "\n".join(
 
 # `make test` skips the Rust tests whose names contain one of these texts, and the rest of .ci/run
 # runs exactly those.
-SLOW_TESTS = ["interruptions::", "soak::", "space::a_disk_of_the_documented"]
+SLOW_TESTS = ["interruptions::", "sites::", "soak::", "space::a_disk_of_the_documented"]
 # .ci/run has this test optimised, in the part raft-host/tests/sim. Unoptimised, it also checks the
 # core's invariants, but takes minutes.
 LONG_TEST = "the_same_seed_reproduces_the_same_simulation_run"
