@@ -498,6 +498,12 @@ typedef struct raftcore_host_options {
     /// commands were applied. A difference only causes a warning and raises a metric. By default
     /// there are no checks.
     uint64_t verify_interval_ms;
+    /// The ids of the hosts that should lead. Their order and repeats have no meaning. If this host
+    /// is not listed, it hands each group that it leads over to a healthy voter that is. Elections
+    /// ignore the list, and an id that a group does not have is ignored there. raftcore_host_open
+    /// copies the ids. It fails if one is 0 or at least 2^63, or if items is NULL and count is not
+    /// 0. Default RAFTCORE_IDS_INIT: no host is preferred.
+    raftcore_ids preferred_leaders;
 } raftcore_host_options;
 
 /* ------------------------------------------------------------------------------------------------
@@ -1831,7 +1837,7 @@ void raftcore_binding_report_failed_task(raftcore_group *group, uint64_t term);
 #define RAFTCORE_HOST_OPTIONS_INIT \
     {sizeof(raftcore_host_options), 0, NULL, 0, NULL, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, NULL, \
      NULL, 0, 0, NULL, NULL, NULL, 0, 0, NULL RAFTCORE_UNUSED, RAFTCORE_SLICE_INIT, 0, 0, 0, 0, \
-     0, 0, 0, 0, 0}
+     0, 0, 0, 0, 0, RAFTCORE_IDS_INIT}
 #define RAFTCORE_NEW_GROUP_INIT {0, NULL, NULL, 0 RAFTCORE_UNUSED}
 #define RAFTCORE_SIMULATION_OPTIONS_INIT \
     {sizeof(raftcore_simulation_options), NULL, NULL, NULL, 0, 0, 0}

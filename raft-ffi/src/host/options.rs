@@ -11,7 +11,7 @@ use ::raftcore_host::{FirstStart, Options, Tls, binding};
 
 use crate::abi::failure::Failure;
 use crate::abi::sized::{self, Growing};
-use crate::abi::slice::{self, raftcore_slice};
+use crate::abi::slice::{self, raftcore_ids, raftcore_slice};
 use crate::abi::status::{RAFTCORE_ERR_MISUSE, RAFTCORE_ERR_TOO_LARGE};
 use crate::host::event::{Receiver, raftcore_event_fn};
 use crate::storage::callbacks::raftcore_finalizer_fn;
@@ -152,6 +152,12 @@ pub struct raftcore_host_options {
     /// commands were applied. A difference only causes a warning and raises a metric. By default
     /// there are no checks.
     pub verify_interval_ms: u64,
+    /// The ids of the hosts that should lead. Their order and repeats have no meaning. If this host
+    /// is not listed, it hands each group that it leads over to a healthy voter that is. Elections
+    /// ignore the list, and an id that a group does not have is ignored there. raftcore_host_open
+    /// copies the ids. It fails if one is 0 or at least 2^63, or if items is NULL and count is not
+    /// 0. Default RAFTCORE_IDS_INIT: no host is preferred.
+    pub preferred_leaders: raftcore_ids,
 }
 
 sized!(raftcore_host_options since first_start);
@@ -196,6 +202,7 @@ impl raftcore_host_options {
         single_thread: 0,
         reserved4: 0,
         verify_interval_ms: 0,
+        preferred_leaders: raftcore_ids::of(&[]),
     };
 }
 
@@ -254,7 +261,8 @@ fn set<T: TryFrom<u64>>(field: &mut T, number: u64, name: &str) -> Result<(), Fa
 }
 
 /// # Safety
-/// `options` is NULL or points to options whose strings are NUL-terminated.
+/// `options` is NULL or points to options whose strings are NUL-terminated, and whose arrays have
+/// the stated lengths.
 pub(super) unsafe fn read(options: *const raftcore_host_options) -> Result<Options, Failure> {
     // SAFETY: the caller upholds this function's safety contract.
     let given = unsafe { sized::read(options, "options", raftcore_host_options::EMPTY) }?;
@@ -275,6 +283,8 @@ pub(super) unsafe fn read(options: *const raftcore_host_options) -> Result<Optio
         options.tls = tls(&given)?;
         options.metadata =
             slice::array(given.metadata.data, given.metadata.len, "options->metadata")?.to_vec();
+        options.preferred_leaders =
+            slice::copy_ids(given.preferred_leaders, "options->preferred_leaders")?;
     }
     if given.timeout_ms != 0 {
         options.timeout = Duration::from_millis(given.timeout_ms.into());

@@ -173,6 +173,26 @@ static void bad_options_are_refused(void)
     OK(raftcore_host_close(host, &error));
 }
 
+static void bad_preferred_leaders_are_refused(void)
+{
+    static const raftcore_address self = {1, "127.0.0.1:0"};
+    static const uint64_t zero[] = {1, 0}, large[] = {1, UINT64_C(1) << 63};
+    const raftcore_ids lists[] = {{NULL, 1}, {zero, 2}, {large, 2}};
+    raftcore_host_options options = options_of(1, &self, 1);
+    raftcore_host *host = NULL;
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        raftcore_error error = {.struct_size = sizeof error};
+        options.preferred_leaders = lists[i];
+        CHECK_EQ(raftcore_host_open(folder_of(1), &options, &host, &error),
+                 lists[i].items == NULL ? RAFTCORE_ERR_NULL : RAFTCORE_ERR_MISUSE);
+        CHECK(strstr(error.message, "preferred_leaders") != NULL);
+    }
+    /* The options of a program built with the header of 0.1.7 end before the bad list. */
+    options.struct_size = offsetof(raftcore_host_options, preferred_leaders);
+    OK(raftcore_host_open(folder_of(1), &options, &host, &error));
+    OK(raftcore_host_close(host, &error));
+}
+
 /* ---- Work that only the leader does */
 
 static void do_one_step(raftcore_group *group, uint64_t term)
@@ -245,6 +265,7 @@ int main(void)
     the_table_of_an_older_program_has_no_timers(host);
     a_request_id_has_1_to_128_bytes(host);
     bad_options_are_refused();
+    bad_preferred_leaders_are_refused();
     the_leader_works_until_its_group_closes(host);
     OK(raftcore_host_close(host, &error));
     return 0;
