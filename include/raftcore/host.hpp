@@ -73,6 +73,9 @@ struct host_options {
     bool single_thread = false;
     /// How often the host compares the members' states, and warns if they differ. Default: never.
     std::chrono::milliseconds verify_interval = {};
+    /// The ids of the hosts that should lead, in any order. A host that is not listed hands each
+    /// group that it leads over to a healthy voter that is. Default: no host is preferred.
+    std::vector<uint64_t> preferred_leaders = {};
 };
 
 /// Describes a group to open with host::open_groups.
@@ -131,6 +134,10 @@ public:
         raw.balance_leaders = options.balance_leaders ? 1U : 0U;
         raw.disable_control = options.control ? 0U : 1U;
         raw.single_thread = options.single_thread ? 1U : 0U;
+        // A library before 0.1.8 refuses the options unless this field is zero, and an empty vector
+        // may have a pointer.
+        if (const auto &ids = options.preferred_leaders; !ids.empty())
+            raw.preferred_leaders = {ids.data(), ids.size()};
         if (options.on_event) {
             // The C library frees this copy of the event callback, even if opening the host fails.
             raw.event_user_data = new event_function(options.on_event);

@@ -110,6 +110,12 @@ type Options struct {
 	// member checks once after it has started, and a leader after each interval in which commands
 	// were applied. A difference only causes a warning and raises a metric. Default: no checks.
 	VerifyInterval time.Duration
+	// PreferredLeaders lists the ids of the hosts that should lead. Their order and repeats have no
+	// meaning. If this host is not listed, it hands each group that it leads over to a healthy
+	// voter that is. Elections ignore the list, and an id that a group does not have is ignored
+	// there. With a library before 0.1.8, [Open] fails unless the list is empty. Default: no host
+	// is preferred.
+	PreferredLeaders []uint64
 }
 
 // FirstStart selects what a host does when it opens a group for the first time, that is, when its
@@ -177,7 +183,8 @@ func Open(path string, options Options) (*Host, error) {
 		Metadata:                options.Metadata, BalanceLeaders: options.BalanceLeaders,
 		PersistInterval: options.PersistInterval, RequestWindow: options.RequestWindow,
 		MaxRequestBytes: options.MaxRequestBytes, DisableControl: options.DisableControl,
-		SingleThread: options.SingleThread, VerifyInterval: options.VerifyInterval, Logger: logger,
+		SingleThread: options.SingleThread, VerifyInterval: options.VerifyInterval,
+		PreferredLeaders: options.PreferredLeaders, Logger: logger,
 		OnEvent: func(raw capi.Event) {
 			event := Event(raw)
 			event.log(logger)

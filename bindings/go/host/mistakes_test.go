@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"io"
 	"math"
 	"strings"
@@ -84,6 +85,28 @@ func TestReusingAStateMachineLogsAWarning(t *testing.T) {
 		if !logOfOpening(t, again).has("create a new state machine each time you open a group") {
 			t.Errorf("%T is not logged", again)
 		}
+	}
+}
+
+func TestBadPreferredLeadersAreRefused(t *testing.T) {
+	t.Parallel()
+	options := alone()
+	for _, bad := range []uint64{0, 1 << 63} {
+		options.PreferredLeaders = []uint64{1, bad}
+		_, err := Open(t.TempDir(), options)
+		if !errors.Is(err, ErrMisuse) || !strings.Contains(err.Error(), "preferred_leaders") {
+			t.Errorf("id %d: want ErrMisuse that names the option, got %v", bad, err)
+		}
+	}
+}
+
+func TestPreferredLeadersMayBeEmptyRepeatedOrUnknown(t *testing.T) {
+	t.Parallel()
+	options := alone()
+	for _, ids := range [][]uint64{{}, {9, 1, 9}, {9}} {
+		options.PreferredLeaders = ids
+		_, group := open(t, t.TempDir(), options, &list{})
+		propose(t, group, "a", "0")
 	}
 }
 

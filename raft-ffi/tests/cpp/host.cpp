@@ -182,6 +182,17 @@ static void mistakes_are_refused(const temporary &root)
     CHECK(raftcore::recover_lost_quorum({root / "mistakes"}).value().empty());
 }
 
+static void bad_preferred_leaders_are_refused(const temporary &root)
+{
+    raftcore::host_options options = alone();
+    for (const uint64_t bad : {uint64_t{0}, uint64_t{1} << 63}) {
+        options.preferred_leaders = {1, bad};
+        FAILS(host::open(root / "preferred", options), RAFTCORE_ERR_MISUSE);
+    }
+    options.preferred_leaders = {9, 1, 9};
+    OK(host::open(root / "preferred", options));
+}
+
 static void members_and_sessions_have_futures(const temporary &root)
 {
     host all = host::open(root / "futures", alone()).value();
@@ -592,6 +603,7 @@ int main()
     no_caller_gets_the_result_of_another_command(root);
     a_durable_state_is_not_applied_again(root);
     mistakes_are_refused(root);
+    bad_preferred_leaders_are_refused(root);
     members_and_sessions_have_futures(root);
     a_host_that_is_destroyed_in_a_callback_closes(root);
     empty_callback_drops_the_result(root);

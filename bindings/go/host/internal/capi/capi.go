@@ -134,6 +134,7 @@ type Options struct {
 	Metadata                                                 string
 	PersistInterval, RequestWindow, VerifyInterval           time.Duration
 	MaxRequestBytes                                          uint64
+	PreferredLeaders                                         []uint64
 	OnEvent                                                  func(Event)
 	Logger                                                   *slog.Logger
 }
@@ -202,6 +203,17 @@ func (a *arena) addresses(members map[uint64]string) *C.raftcore_address {
 		list = append(list, C.raftcore_address{C.uint64_t(id), a.text(address)})
 	}
 	return unsafe.SliceData(list)
+}
+
+// ids copies a list of ids. An empty list gets no pointer, because a library refuses a struct in
+// which a field that it does not know is not zero.
+func (a *arena) ids(list []uint64) C.raftcore_ids {
+	if len(list) == 0 {
+		return C.raftcore_ids{}
+	}
+	copied := array[uint64](a, len(list))
+	copy(copied, list)
+	return C.raftcore_ids{(*C.uint64_t)(unsafe.SliceData(copied)), C.size_t(len(list))}
 }
 
 // machine returns the callback table of a state machine. The library frees the cgo handle in the
@@ -318,6 +330,7 @@ func Open(path string, o Options) (*Host, error) {
 		request_window_ms:   C.uint64_t(roundedUp(o.RequestWindow)),
 		max_request_bytes:   C.uint64_t(o.MaxRequestBytes),
 		verify_interval_ms:  C.uint64_t(roundedUp(o.VerifyInterval)),
+		preferred_leaders:   memory.ids(o.PreferredLeaders),
 	}
 	options.struct_size = C.size_t(unsafe.Sizeof(options))
 	// The library frees the cgo handle of OnEvent, even if opening the host fails.
