@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from functools import partial
 from os import PathLike
 from threading import Event
@@ -82,6 +82,7 @@ class _Options(TypedDict, total=False):
     snapshot_bytes_per_second: int | None
     max_waiting_bytes: int | None
     balance_leaders: bool
+    preferred_leaders: Iterable[int] | None
     metadata: bytes | str | None
     persist_interval: float | None
     verify_interval: float | None
@@ -407,6 +408,9 @@ class Host:
     """
 
     def __init__(self, path: str | PathLike[str], **options: Unpack[_Options]) -> None:
+        # An iterator would be empty when this object is entered again, as after a failed opening.
+        if isinstance(preferred := options.get("preferred_leaders"), Iterator):
+            options["preferred_leaders"] = list(preferred)
         self._open = partial(blocking.Host, path, **options)
         self._host: blocking.Host | None = None
         self._loop: asyncio.AbstractEventLoop | None = None

@@ -18,7 +18,7 @@ from .state_machine import StateMachine, log_failure, log_warning
 # Do not import `typing` at run time: it is slow to import.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterable, Mapping
     from os import PathLike
     from types import TracebackType
     from typing import Literal, Self, TypeVar
@@ -105,6 +105,10 @@ class Host:
     are remembered for `request_window` seconds (default 600). `max_request_bytes` (default 64 MiB)
     limits the size of the table that holds them.
 
+    `preferred_leaders` has the ids of the hosts that should lead, in any order. If this host is not
+    listed, it hands each group that it leads over to a healthy voter that is. Elections ignore the
+    list, and an id that a group does not have is ignored there.
+
     With `verify_interval`, the host calls `Group.verify` after a start, and as the leader at that
     interval in seconds, and warns of members that differ. Without it, only a small
     `raftcore.sqlite.Database` is checked, each minute. `math.inf` turns all checks off.
@@ -143,6 +147,7 @@ class Host:
         snapshot_bytes_per_second: int | None = None,
         max_waiting_bytes: int | None = None,
         balance_leaders: bool = False,
+        preferred_leaders: Iterable[int] | None = None,
         metadata: bytes | str | None = None,
         persist_interval: float | None = None,
         verify_interval: float | None = None,

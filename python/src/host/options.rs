@@ -7,7 +7,9 @@ use std::time::Duration;
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::{PyTypeError, PyValueError};
 use pyo3::prelude::*;
-use pyo3::types::{PyDict, PyTuple, PyType};
+use pyo3::types::{
+    PyBool, PyByteArray, PyBytes, PyDict, PyMapping, PyMemoryView, PyString, PyTuple, PyType,
+};
 use raftcore_host::{FirstStart, Options};
 
 use super::arguments::{Subject, address, argument, bytes_or_text, number, seconds, wrong_type};
@@ -68,6 +70,33 @@ fn interval(name: &str, value: &Bound<'_, PyAny>) -> PyResult<Duration> {
     if is_never { Ok(Duration::MAX) } else { seconds(name, value) }
 }
 
+/// Converts an iterable of host ids.
+fn host_ids(name: &str, value: &Bound<'_, PyAny>) -> PyResult<Vec<u64>> {
+    let not_ids = || wrong_type(name, "an iterable of host ids, such as [1, 2]", value);
+    // These types are iterable, but b"1" would name host 49, and a mapping from ids to priorities
+    // would lose its priorities.
+    if value.is_instance_of::<PyString>()
+        || value.is_instance_of::<PyBytes>()
+        || value.is_instance_of::<PyByteArray>()
+        || value.is_instance_of::<PyMemoryView>()
+        || value.cast::<PyMapping>().is_ok()
+    {
+        return Err(not_ids());
+    }
+    let items = value.try_iter().map_err(|error| {
+        if error.is_instance_of::<PyTypeError>(value.py()) { not_ids() } else { error }
+    })?;
+    let each = Subject::part("each item", name);
+    let id = |item: PyResult<Bound<'_, PyAny>>| {
+        let item = item?;
+        if item.is_instance_of::<PyBool>() {
+            return Err(wrong_type(each, "an int", &item));
+        }
+        number(each, &item)
+    };
+    items.map(id).collect()
+}
+
 /// Sets the options from a dict of keyword arguments.
 pub(super) fn set_options(options: &mut Options, given: &Bound<'_, PyDict>) -> PyResult<()> {
     for (name, value) in given {
@@ -84,6 +113,7 @@ pub(super) fn set_options(options: &mut Options, given: &Bound<'_, PyDict>) -> P
             "snapshot_bytes_per_second" => options.snapshot_bytes_per_second = number(name, value)?,
             "max_waiting_bytes" => options.max_waiting_bytes = number(name, value)?,
             "balance_leaders" => options.balance_leaders = argument(name, "a bool", value)?,
+            "preferred_leaders" => options.preferred_leaders = host_ids(name, value)?,
             "control" => options.control = argument(name, "a bool", value)?,
             "single_thread" => options.single_thread = argument(name, "a bool", value)?,
             "metadata" => options.metadata = bytes_or_text(name, value)?,
