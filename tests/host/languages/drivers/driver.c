@@ -160,8 +160,8 @@ static raftcore_address address_of(const char *word)
     return (raftcore_address){NUMBER(word), strchr(word, '@') + 1};
 }
 
-static void set_option(raftcore_host_options *options, raftcore_address *members, const char *name,
-                       const char *value)
+static void set_option(raftcore_host_options *options, raftcore_address *members,
+                       uint64_t *preferred, const char *name, const char *value)
 {
 #define SET(field, to) \
     if (IS(name, #field)) { \
@@ -170,6 +170,10 @@ static void set_option(raftcore_host_options *options, raftcore_address *members
     }
     if (IS(name, "members")) {
         members[options->member_count++] = address_of(value);
+        return;
+    }
+    if (IS(name, "preferred_leaders")) {
+        preferred[options->preferred_leaders.count++] = NUMBER(value);
         return;
     }
     if (IS(name, "control")) {
@@ -208,8 +212,10 @@ static void set_option(raftcore_host_options *options, raftcore_address *members
 static raftcore_status open_slot(struct slot *slot, char **words)
 {
     raftcore_address members[8];
+    uint64_t preferred[8];
     raftcore_host_options options = RAFTCORE_HOST_OPTIONS_INIT;
     options.members = members;
+    options.preferred_leaders.items = preferred;
     const char *version = "0", *digest = NULL;
     for (char **word = words + 1; *word != NULL; word++) {
         char *value = strchr(*word, '=');
@@ -219,7 +225,7 @@ static raftcore_status open_slot(struct slot *slot, char **words)
         else if (IS(*word, "machine_digest"))
             digest = value;
         else
-            set_option(&options, members, *word, value);
+            set_option(&options, members, preferred, *word, value);
     }
     const raftcore_status status = raftcore_host_open(words[0], &options, &slot->host, &error);
     if (status != RAFTCORE_OK) return status;

@@ -64,6 +64,7 @@ static void set_option(raftcore::host_options &options, const std::string &name,
     if (name == #field) return void(options.field = to);
     const uint64_t number = std::strtoull(value.c_str(), nullptr, 10);
     if (name == "members") return add_to(options.members, value);
+    if (name == "preferred_leaders") return options.preferred_leaders.push_back(number);
     if (name == "timeout_ms") return void(options.call_timeout = raftcore::timeout(number));
     if (name == "election_timeout_ms")
         return void(options.election_timeout = raftcore::timeout(number));

@@ -74,6 +74,8 @@ def options_of(words: list[str]) -> dict[str, Any]:
     for name, _, value in (word.partition("=") for word in words):
         if name == "members":
             options[name] |= members_of(value)
+        elif name == "preferred_leaders":
+            options.setdefault(name, []).append(int(value))
         elif name == "on_event":
             options[name] = lambda event: sys.stderr.write(f"event: {event}\n")
         elif name.startswith("tls_"):

@@ -123,6 +123,7 @@ fn set_option(options: &mut Options, name: &str, value: &str) {
             options.persist_interval = Some(Duration::from_millis(number(value)));
         }
         ("balance_leaders", "1") => options.balance_leaders = true,
+        ("preferred_leaders", _) => options.preferred_leaders.push(number(value)),
         ("single_thread", "1") => options.single_thread = true,
         ("control", "0") => options.control = false,
         ("on_event", "1") => options.on_event = Some(Arc::new(|event| eprintln!("event: {event}"))),

@@ -131,6 +131,8 @@ func optionsOf(words []string) host.Options {
 		case name == "members":
 			id, address, _ := strings.Cut(value, "@")
 			options.Members[number(id)] = address
+		case name == "preferred_leaders":
+			options.PreferredLeaders = append(options.PreferredLeaders, number(value))
 		case name == "control":
 			options.DisableControl = value == "0"
 		case strings.HasPrefix(name, "machine_"):
