@@ -81,7 +81,7 @@ HOST_SECTIONS = {
         the leader has 256 writes in flight. Then both survivors write. raftcore needs one call,
         which waits for the new leader. The peers refuse or lose a write while there is no leader,
         so their survivors try every millisecond. The machine stays up and closes the process's
-        connections; the loss of a whole machine is not measured.
+        connections.
 
         Each library has its default timers. raftcore, its last release and libraft 0.15 have an
         election timeout of 1 s, and a heartbeat every 0.1 s. hashicorp/raft has a
@@ -99,6 +99,24 @@ HOST_SECTIONS = {
         """The same, after at least {idle_seconds} s without a call. By then raftcore's group
         [rests](../docs/src/host-groups.md#rest), and sends no heartbeats. The peers still send
         theirs: dragonboat's `Quiesce` is off by default.""",
+    ),
+    "failover after the loss of a machine": (
+        "Failover after the loss of a machine",
+        """The same as under writes, but the leader's process gets `SIGSTOP`, in {kills} losses. It
+        falls silent, and no connection is closed or refused, so every library waits for its timer.
+        Unlike with a lost machine, the kernel still acknowledges packets and accepts connections.
+        The contenders' clusters start a second apart and overlap, and none is idle before its loss.
+
+        All have the timers above, and so the same election timeout: a follower campaigns after at
+        least 1 s without a message from its leader. raftcore, libraft and dragonboat draw the time
+        from 1 to 2 s. hashicorp/raft checks every 1 to 2 s whether the last contact is older than
+        `HeartbeatTimeout`, so it needs 1 to 3 s. Its `ElectionTimeout` only repeats an election.
+
+        A follower of libraft or hashicorp/raft refuses its vote until its own timer has expired, so
+        these two wait for the later survivor. In libraft both survivors are then candidates, and
+        need a second election. Pre-vote avoids that, so this table turns it on with
+        `raft_set_pre_vote`. raftcore and hashicorp/raft have pre-vote by default. dragonboat has
+        `CheckQuorum`, and no pre-vote.""",
     ),
     RANDOM[10]: (
         "Random calls on a disk whose syncs take 10 ms",

@@ -126,6 +126,7 @@ def whole_run() -> record.Run:
     host_tables = dict.fromkeys(calls, host) | {
         "failover under writes": kills,
         "failover at rest": kills,
+        "failover after the loss of a machine": kills,
         **of_slow_disk(RELEASE),
     }
     group = [{"rate": 777, "rate of lone": 0.2, "rest cpu": 0.5, "rested": 7, "awake": 0}]
@@ -228,7 +229,7 @@ class Pages(unittest.TestCase):
     def test_the_last_release_is_published_only_in_the_failover_tables(self) -> None:
         text = "".join(publish.texts(whole_run()).values())
         rows = [line for line in text.splitlines() if RELEASE in line]
-        self.assertEqual(rows, [f"| release {RELEASE} | 1.25 |"] * 2)
+        self.assertEqual(rows, [f"| release {RELEASE} | 1.25 |"] * 3)
 
     def test_the_overview_has_the_figures_of_the_result_pages(self) -> None:
         texts = publish.texts(whole_run())
@@ -306,6 +307,7 @@ class Pages(unittest.TestCase):
             f"one writer, 16 bytes: rate of raftcore / {RELEASE} | 0.8 |",
             f"1 KiB: rate of raftcore / {RELEASE} | 0.8 |",
             f"failover at rest: failover of raftcore / {RELEASE} | 0.08 |",
+            f"loss of a machine: failover of raftcore / {RELEASE} | 0.08 |",
             "rate of raftcore-go / raftcore | 0.25 |",
             f"syncs of 1 ms, on a follower: read_p50 of raftcore / {RELEASE} | 0.25",
         ):

@@ -1,27 +1,34 @@
-"""Measures the time from `kill -9` of a leader to the next acknowledged write. `benches/pages.py`
-describes the method."""
+"""Measures the time from `kill -9` of a leader, or from the loss of its machine, to the next
+acknowledged write. `benches/pages.py` describes the method."""
 
 import contextlib
 import itertools
 import math
 import random
 import select
+import signal
 import statistics
 import time
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from builds import RELEASE
+from builds import PROGRAMS, RELEASE
 from members import Cluster, Member, MemberError
 from tables import Figures, Results
 
 UNDER_WRITES, AT_REST = "failover under writes", "failover at rest"
+LOST_MACHINE = "failover after the loss of a machine"
 OTHERS = [RELEASE, "libraft", "dragonboat", "hashicorp"]
 CONTENDERS = {
     UNDER_WRITES: ["raftcore", "raftcore-c", "raftcore-go", "raftcore-python", *OTHERS],
     AT_REST: ["raftcore", *OTHERS],
+    LOST_MACHINE: ["raftcore", *OTHERS],
 }
+# Without pre-vote, libraft's first election ends in a split vote.
+LOSS_OPTIONS = {"libraft": ["-pre-vote"]}
+# The time between the starts of the clusters that lose a machine.
+STAGGER_SECONDS = 1
 # The ranges of the random time for which a group writes, or is idle, before the kill. Both span
 # several heartbeats. raftcore's groups rest before the idle time is over.
 WRITING_SECONDS = (0.2, 0.6)
@@ -29,13 +36,17 @@ IDLE_SECONDS = (3, 4)
 LIMIT_SECONDS = 60
 ONE_WRITE = "fill 1"
 
+Row = tuple[str, str]
+"""A table and a contender."""
 
-def kill(cluster: Cluster, leader: Member) -> Figures:
-    """Kills the leader, lets both survivors write, and waits for the first acknowledgement."""
+
+def kill(cluster: Cluster, leader: Member, how: signal.Signals = signal.SIGKILL) -> Figures:
+    """Sends the leader a signal, lets both survivors write, and waits for the first
+    acknowledgement. `cluster.stop` ends a leader that was only stopped."""
     others = (one for one in cluster.members if one is not leader)
     survivors = {one.process.stdout: one for one in others if one.process.stdout}
     began, fails = time.monotonic(), 0
-    leader.process.kill()
+    leader.process.send_signal(how)
     for survivor in survivors.values():
         survivor.tell(ONE_WRITE)
     while (left := began + LIMIT_SECONDS - time.monotonic()) > 0:
@@ -45,14 +56,14 @@ def kill(cluster: Cluster, leader: Member) -> Figures:
                 return {"seconds": seconds, "fails": fails}
             fails += 1
             survivors[output].tell(ONE_WRITE)
-    raise MemberError(f"no write within {LIMIT_SECONDS} s after the kill of {leader.folder.name}")
+    raise MemberError(f"no write within {LIMIT_SECONDS} s after {how.name} to {leader.folder.name}")
 
 
-def kill_under_writes(cluster: Cluster) -> Figures:
+def kill_under_writes(cluster: Cluster, how: signal.Signals = signal.SIGKILL) -> Figures:
     leader = cluster.leader()
     leader.tell(f"write 256 16 {LIMIT_SECONDS}")
     time.sleep(random.uniform(*WRITING_SECONDS))
-    found = kill(cluster, leader)
+    found = kill(cluster, leader, how)
     cluster.stop()
     return found
 
@@ -66,17 +77,11 @@ def kill_at_rest(cluster: Cluster, idle_since: float) -> Figures:
     return found
 
 
-def one_round(names: Collection[str], folder: Path) -> dict[tuple[str, str], Figures]:
-    """Returns one kill for each table and contender. The clusters start together, because they
-    spend the start waiting. Only idle clusters are killed at the same time."""
-    ports = itertools.count(7700, 10)
+def kill_each(rows: Sequence[Row], folder: Path, ports: Iterator[int]) -> dict[Row, Figures]:
+    """Returns one kill for each row. The clusters start together, because they spend the start
+    waiting. Only idle clusters are killed at the same time."""
     with contextlib.ExitStack() as stack:
-        clusters = {
-            (table, name): stack.enter_context(Cluster(name, folder, next(ports)))
-            for table, able in CONTENDERS.items()
-            for name in able
-            if name in names
-        }
+        clusters = {key: stack.enter_context(Cluster(key[1], folder, next(ports))) for key in rows}
         for cluster in clusters.values():
             cluster.leader().ask(ONE_WRITE)
         idle_since = time.monotonic()
@@ -85,6 +90,31 @@ def one_round(names: Collection[str], folder: Path) -> dict[tuple[str, str], Fig
         with ThreadPoolExecutor(len(CONTENDERS[AT_REST])) as pool:
             kills = {key: pool.submit(kill_at_rest, it, idle_since) for key, it in idle.items()}
         return found | {key: future.result() for key, future in kills.items()}
+
+
+def lose_machine(name: str, folder: Path, port: int) -> Figures:
+    """Stops the leader of a new cluster, which closes and refuses no connection. The cluster must
+    not be idle first: a raftcore group that has rested may keep a fixed, short election timeout."""
+    with Cluster(name, folder, port, [*PROGRAMS[name], *LOSS_OPTIONS.get(name, [])]) as cluster:
+        cluster.leader().ask(ONE_WRITE)
+        return kill_under_writes(cluster, signal.SIGSTOP)
+
+
+def lose_each(rows: Sequence[Row], folder: Path, ports: Iterator[int]) -> dict[Row, Figures]:
+    """Returns one loss for each row. The clusters overlap, because they mostly wait for timers.
+    raftcore's take longest to start, so they start last, which keeps the writes apart."""
+    losses = {}
+    with ThreadPoolExecutor(len(CONTENDERS[LOST_MACHINE])) as pool:
+        for row in reversed(rows):
+            losses[row] = pool.submit(lose_machine, row[1], folder, next(ports))
+            time.sleep(STAGGER_SECONDS)
+    return {row: future.result() for row, future in losses.items()}
+
+
+def one_round(rows: Sequence[Row], folder: Path) -> dict[Row, Figures]:
+    ports = itertools.count(7700, 10)
+    found = kill_each([row for row in rows if row[0] != LOST_MACHINE], folder, ports)
+    return found | lose_each([row for row in rows if row[0] == LOST_MACHINE], folder, ports)
 
 
 def summarise(kills: Sequence[Figures]) -> Figures:
@@ -98,10 +128,16 @@ def summarise(kills: Sequence[Figures]) -> Figures:
     }
 
 
-def measure(results: Results, names: Collection[str], folder: Path, kills: int) -> None:
+def rows_of(workload: str, names: Collection[str]) -> list[Row]:
+    """The rows of the contenders `names` in the tables whose title contains `workload`."""
+    tables = (table for table in CONTENDERS if workload in table)
+    return [(table, name) for table in tables for name in CONTENDERS[table] if name in names]
+
+
+def measure(results: Results, rows: Sequence[Row], folder: Path, kills: int) -> None:
     results.settings |= {"kills": kills, "idle_seconds": IDLE_SECONDS[0]}
-    rounds = [one_round(names, folder) for _ in range(kills)]
-    for table, name in rounds[0]:
+    rounds = [one_round(rows, folder) for _ in range(kills)]
+    for table, name in rows:
         label = f"release {name}" if name == RELEASE else name
         results.add(table, label, [summarise([found[table, name] for found in rounds])])
     for table in CONTENDERS:

@@ -2,6 +2,8 @@
 """Tests how the host's benchmarks aggregate their figures, that they report failed calls, and that
 the slow disk delays syncs and nothing else."""
 
+import os
+import signal
 import subprocess
 import sys
 import unittest
@@ -9,7 +11,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest import mock
 
-from builds import SLOW_SYNCS, build  # first, because it extends the import path
+from builds import PROGRAMS, SLOW_SYNCS, build  # first, because it extends the import path
 
 import failover
 import slow_disk
@@ -120,6 +122,24 @@ class Figures(unittest.TestCase):
         found = failover.summarise([{"seconds": n, "fails": n == 3} for n in range(10, 0, -1)])
         self.assertEqual((found["failover"], found["failover p90"], found["fails"]), (5.5, 9, 1))
 
+    def test_a_workload_selects_the_tables_of_failover_by_their_titles(self) -> None:
+        rows = failover.rows_of("loss of a machine", ["libraft", "raftcore-c"])
+        self.assertEqual(rows, [(failover.LOST_MACHINE, "libraft")])
+        self.assertEqual(len(failover.rows_of("failover", ["libraft"])), 3)
+        self.assertEqual(failover.rows_of("one writer", ["libraft"]), [])
+
+    def test_only_the_loss_of_a_machine_has_options_and_stops_the_leader(self) -> None:
+        with (
+            mock.patch("failover.Cluster") as cluster,
+            mock.patch("failover.kill") as kill,
+            mock.patch("time.sleep"),
+        ):
+            failover.one_round(failover.rows_of("failover", ["libraft"]), Path())
+        programs = [call.args[3:] for call in cluster.call_args_list]
+        self.assertEqual(programs, [(), (), ([*PROGRAMS["libraft"], "-pre-vote"],)])
+        signals = [call.args[2:] for call in kill.call_args_list]
+        self.assertEqual(signals, [(signal.SIGKILL,), (), (signal.SIGSTOP,)])
+
     def test_a_write_that_escaped_the_slow_disk_is_refused(self) -> None:
         cluster = mock.Mock()
         turn = slow_disk.turn_of("ours", cluster, LOADS[0])
@@ -153,6 +173,17 @@ class Processes(unittest.TestCase):
             self.assertEqual(cluster.members[0].process.wait(), -9)
         self.assertEqual(found["fails"], 1)
         self.assertGreaterEqual(found["seconds"], 0.2)
+
+    def test_a_lost_leader_is_only_stopped_until_its_cluster_ends(self) -> None:
+        with (
+            TemporaryDirectory() as folder,
+            Cluster("mock", Path(folder), program=[sys.executable, "-uc", MOCK_MEMBER]) as cluster,
+        ):
+            leader = cluster.members[0]
+            failover.kill(cluster, leader, signal.SIGSTOP)
+            _, status = os.waitpid(leader.process.pid, os.WUNTRACED)
+            self.assertTrue(os.WIFSTOPPED(status))
+        self.assertEqual(leader.process.returncode, -9)
 
     def test_the_slow_disk_delays_each_kind_of_sync_but_no_other_write(self) -> None:
         build(["slow-syncs"])
