@@ -254,7 +254,7 @@ MISTAKES = [
      "preferred_leaders::a_preferred_voter_that_reaches", "group/running/hand_over.rs",
      "reached > self.voters().count() / 2", "reached > 0"),
     ("a closing host ignores the preferred voters", "preferred_leaders::a_preferred_voter_gets",
-     "group/running/hand_over.rs", "context.prefers(voter.host),\n", "\n"),
+     "group/running/hand_over.rs", "is_preferred && is_fit,\n", "\n"),
     ("the only voter never restarts its failed leader-only task", "leader_tasks::the_only_voter",
      "group/running/hand_over.rs", "self.node.renew_term()?;", ""),
     ("a cancelled call wrongly still counts towards the limit of pending calls",

@@ -211,6 +211,38 @@ fn a_healthy_voter_wins_a_hand_over_against_a_preferred_one_that_is_behind() {
 }
 
 #[test]
+fn a_hand_over_does_not_wait_for_a_preferred_voter_that_receives_a_snapshot() {
+    let mut engines = Engines::founded_with(3, 1, |options| {
+        prefer_1_and_2(options);
+        (options.snapshot_entries, options.snapshot_bytes_per_second) = (5, 10_000);
+    });
+    engines.stop(2);
+    for _ in 0..60 {
+        engines.write(1, &"x".repeat(20_000));
+        engines.run(TICK);
+    }
+    engines.start(2);
+    // Host 3 is behind too, but it has the whole log.
+    engines.hang(3, true);
+    engines.write(1, "x");
+    engines.run(3 * ELECTION_TIMEOUT);
+    let call = engines.operate(1, OperationKind::HandOver);
+    engines.wait(call).unwrap();
+    assert_eq!(engines.status(1).leader, Some(3));
+}
+
+#[test]
+fn a_hand_over_does_not_wait_for_a_preferred_voter_that_reaches_no_majority() {
+    let mut engines = Engines::founded_with(5, 1, prefer_1_and_2);
+    [3, 4, 5].into_iter().for_each(|host| engines.part([2, host]));
+    engines.run(3 * ELECTION_TIMEOUT);
+    engines.hold(2, 1, true);
+    engines.operate(1, OperationKind::HandOver);
+    engines.run(3 * TICK);
+    assert!(matches!(engines.status(1).leader, Some(3..=5)));
+}
+
+#[test]
 fn balancing_keeps_to_the_preferred_hosts_while_one_of_them_is_connected() {
     let mut engines = Engines::founded_with(5, 24, |options| {
         prefer_1_and_2(options);

@@ -269,11 +269,14 @@ impl Running {
             };
             // A failing task goes round the voters. Each group breaks other ties differently.
             let turn = (reason == Reason::Resigned).then(|| voter.id.0.wrapping_sub(self.own.0));
+            let is_preferred = self.may_return_to(voter, context);
             let rank = (
                 voter.leaving.is_none(),
                 Reverse((health, turn)),
-                context.prefers(voter.host),
+                // A hand-over waits for a preferred voter only if that is healthy.
+                is_preferred && is_fit,
                 is_eligible && self.may_transfer_to(voter.id, context),
+                is_preferred,
                 reports_health(self.route_of(voter), context),
                 seen.health_report.applied,
                 mix(self.tag.group.0 ^ mix(voter.id.0)),
