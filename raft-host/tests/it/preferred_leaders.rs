@@ -139,6 +139,26 @@ fn a_preferred_voter_that_reaches_no_majority_is_not_offered_the_group() {
 }
 
 #[test]
+fn a_leader_keeps_its_group_while_too_few_voters_could_store_a_vote() {
+    let mut engines = Engines::founded_with(5, 1, prefer_1);
+    transfer(&mut engines, 5);
+    engines.hang(1, true);
+    engines.write(5, "x");
+    engines.run(2 * ELECTION_TIMEOUT);
+    [2, 3, 4].into_iter().for_each(|host| engines.fill_disk(host, true));
+    engines.propose(5, &"x".repeat(1 << 20));
+    engines.run(10 * ELECTION_TIMEOUT);
+
+    engines.hang(1, false);
+    engines.run(2 * RETURN_TIME);
+    assert_eq!(engines.status(5).leader, Some(5));
+    assert!(engines.commands(5).contains('x'));
+
+    [2, 3, 4].into_iter().for_each(|host| engines.fill_disk(host, false));
+    engines.run_until(|engines| led(engines, 1) == 1);
+}
+
+#[test]
 fn a_member_returns_four_times_and_then_waits_for_ten_minutes() {
     let mut engines = Engines::founded_with(3, 1, prefer_1);
     let undo_transfer = |engines: &mut Engines| {
@@ -164,6 +184,9 @@ fn a_member_returns_four_times_and_then_waits_for_ten_minutes() {
     transfer(&mut engines, 3);
     engines.run(last + TEN_MINUTES - ELECTION_TIMEOUT - engines.now);
     assert_eq!(led(&engines, 3), 1);
+    // A manual transfer is not limited.
+    transfer(&mut engines, 1);
+    transfer(&mut engines, 3);
     engines.run_until(|engines| led(engines, 1) == 1);
 }
 
@@ -183,6 +206,21 @@ fn hosts_that_name_each_other_stop_after_eight_returns_until_their_lists_agree()
     engines.run(TEN_MINUTES / 10);
     assert_eq!(led(&engines, 2), 1);
     check_left_alone(&mut engines, 2);
+}
+
+#[test]
+fn a_list_that_is_changed_in_two_passes_does_not_flap() {
+    let mut engines = Engines::founded_with(3, 1, prefer_1);
+    for list in [&[1, 2][..], &[2]] {
+        for host in 1..=3 {
+            restart_with(&mut engines, host, list);
+            engines.run(RETURN_TIME);
+            // Whichever listed host leads keeps the group.
+            check_left_alone(&mut engines, host);
+            assert!(matches!(engines.status(host).leader, Some(1 | 2)));
+        }
+    }
+    assert_eq!(led(&engines, 2), 1);
 }
 
 #[test]

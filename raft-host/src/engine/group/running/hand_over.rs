@@ -123,10 +123,11 @@ impl Running {
         }
     }
 
-    /// Whether this member leads, may begin a return, and has a voter for it.
+    /// Whether this member leads, may begin a return, and has a voter and a majority to elect it.
     pub(crate) fn may_return(&self, context: &Context) -> bool {
         self.leadership.as_ref().is_some_and(|it| self.returns.may_begin(it.since, context))
             && self.successors(context).any(|voter| self.may_return_to(voter, context))
+            && self.can_commit(context)
     }
 
     /// Whether a voter is preferred, and reaches enough voters to win its election. Hosts with a
