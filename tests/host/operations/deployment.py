@@ -265,7 +265,9 @@ class Kubernetes(StatefulSet):
         self.start_set()
         self.assertEqual(fetch("10.77.0.12:8100", "GET", "/keys/a"), "before")
         self.power_off(1, 3, has_local_volume=True)
-        [check] = re.findall(r"kubectl exec \S+ -- (.*)", section("Replace a local volume"))
+        checks = dict(re.findall(r"kubectl exec (\S+) -- (.*)", section("Replace a local volume")))
+        self.assertEqual(list(checks), ["store-1", "store-2"], "one alone may rely on host 3")
+        check = checks["store-2"]
         wait_until(check, lambda: self.probe(2, {"exec": {"command": check.split()}}) == REFUSED)
         for heading in ("Stop all hosts", "Recover a lost quorum"):
             self.assertIn("(#release-the-pod-of-a-dead-node)", section(heading))
