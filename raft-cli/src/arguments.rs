@@ -119,10 +119,10 @@ fn leader() -> Command {
     family("leader", "Show and transfer the leadership").subcommands([
         on_groups("show", "Show which host is the leader", "10"),
         on_groups("transfer", "Make a host the leader of its groups", "10")
-            .after_help("With preferred_leaders, a transfer to an unlisted host is soon undone.")
+            .after_help("If preferred_leaders is set, a transfer to a host outside it is undone.")
             .arg(host("HOST", "The id of the host")),
         on_groups("hand-over", "Transfer the leadership away from this host", "10")
-            .after_help("With preferred_leaders, a hand-over to an unlisted host is soon undone."),
+            .after_help("If preferred_leaders is set, a hand-over to a host outside it is undone."),
     ])
 }
 
