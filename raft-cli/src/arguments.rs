@@ -119,10 +119,10 @@ fn leader() -> Command {
     family("leader", "Show and transfer the leadership").subcommands([
         on_groups("show", "Show which host is the leader", "10"),
         on_groups("transfer", "Make a host the leader of its groups", "10")
-            .after_help("If preferred_leaders is set, a transfer to a host outside it is undone.")
+            .after_help("If set, preferred_leaders normally undoes a transfer to another host.")
             .arg(host("HOST", "The id of the host")),
         on_groups("hand-over", "Transfer the leadership away from this host", "10")
-            .after_help("If preferred_leaders is set, a hand-over to a host outside it is undone."),
+            .after_help("If set, preferred_leaders normally undoes a hand-over to another host."),
     ])
 }
 
