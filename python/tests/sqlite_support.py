@@ -55,6 +55,21 @@ def started(folder, kind=Scripted):
 
 
 @contextmanager
+def members(folder, kind=Scripted, count=2, **options):
+    """Yield a list of each member's host and group."""
+    from conftest import free_addresses
+
+    addresses = free_addresses(count)
+    with ExitStack() as stack:
+        opened = []
+        for id in addresses:
+            machine = stack.enter_context(kind(folder / f"db-{id}"))
+            host = raft.Host(folder / f"log-{id}", id=id, members=addresses, timeout=120, **options)
+            opened.append((stack.enter_context(host), host.group(machine)))
+        yield opened
+
+
+@contextmanager
 def restored(backup, kind, count=1, id=1):
     """Start a cluster beside the backup, and yield each member's group."""
     # Child processes import this module too, and need no pytest.

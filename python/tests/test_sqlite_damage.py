@@ -1,12 +1,14 @@
 """Tests that `raftcore.sqlite` makes no snapshot of a damaged file, and accuses no healthy one."""
 
 import io
+import re
 import sqlite3
 from contextlib import ExitStack, closing
 
 import pytest
 from conftest import free_addresses
-from sqlite_support import committed, query, sql, started, with_scripts
+from processes import wait_until
+from sqlite_support import committed, members, query, sql, started, with_scripts
 
 import raftcore as raft
 from raftcore._host.sqlite import files
@@ -225,6 +227,26 @@ def test_the_cure_loses_nothing_on_the_only_member(tmp_path):
         group.snapshot()
         assert query(group, "SELECT count(*) FROM recent") == [(3,)]
         assert query(group, "SELECT count(text) FROM archive NOT INDEXED") == [(500,)]
+
+
+@pytest.mark.parametrize("has_own_digest", [False, True])
+def test_a_check_that_meets_the_damage_names_a_cure_that_works(tmp_path, caplog, has_own_digest):
+    class Own(Archive):
+        def state_digest(self):
+            return super().state_digest()
+
+    kind = Own if has_own_digest else Archive
+    with members(tmp_path, kind) as [(_, group), (_, other)]:
+        group.propose(INSERT)
+        other.barrier()
+    DAMAGE["leaf"](tmp_path / "db-2")
+    with members(tmp_path, kind, verify_interval=60):
+        wait_until("the failed digest", lambda: "malformed" in caplog.text)
+        assert re.search(CURE, caplog.text)
+    move_aside(tmp_path / "db-2")
+    with members(tmp_path, kind) as [_, (_, other)]:
+        assert query(other, "SELECT count(*) FROM recent") == [(1,)]
+        assert other.verify().differing == ()
 
 
 def test_damage_reaches_no_backup_and_a_new_member_joins_after_the_cure(tmp_path):

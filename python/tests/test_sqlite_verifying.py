@@ -1,14 +1,15 @@
 """Tests how `raftcore.sqlite` computes its digest, and when it verifies by itself."""
 
+import hashlib
 import math
 import random
 import threading
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, nullcontext
 
 import pytest
-from conftest import Jobs, free_addresses
+from conftest import Jobs
 from processes import wait_until
-from sqlite_support import SCHEMA, Scripted, committed, query, sql, started, with_scripts
+from sqlite_support import SCHEMA, Scripted, committed, members, query, sql, started, with_scripts
 
 import raftcore as raft
 from raftcore._host.digest import digest_of
@@ -61,19 +62,6 @@ NOT_FOR_READERS = {
 }
 
 
-@contextmanager
-def members(folder, kind=Scripted, count=2, **options):
-    """Yield a list of each member's host and group."""
-    addresses = free_addresses(count)
-    with ExitStack() as stack:
-        opened = []
-        for id in addresses:
-            machine = stack.enter_context(kind(folder / f"db-{id}"))
-            host = raft.Host(folder / f"log-{id}", id=id, members=addresses, timeout=120, **options)
-            opened.append((stack.enter_context(host), host.group(machine)))
-        yield opened
-
-
 @pytest.fixture
 def endless(monkeypatch):
     """Make digests go on until `may_end` is set. The result has that event, and `began`."""
@@ -122,6 +110,36 @@ def test_after_a_digest_that_never_began_the_closed_file_has_all_commits(tmp_pat
         machine.persist(b"1")
         assert machine._raftcore_freeze_digest() is not None
     assert [path.name for path in tmp_path.iterdir()] == ["db"]
+
+
+def test_a_member_that_is_rebuilt_with_a_reformatted_migration_is_named(tmp_path):
+    with members(tmp_path, with_scripts("CREATE TABLE t (\n  n)")) as opened:
+        assert opened[0][1].verify().differing == ()
+    for script, differing in (("(\n    n)", (1, 2)), ("(\n  n)", ())):
+        for path in tmp_path.glob("db-2*"):
+            path.unlink()
+        with members(tmp_path, with_scripts(f"CREATE TABLE t {script}")) as opened:
+            opened[1][1].barrier()
+            assert opened[0][1].verify().differing == differing
+
+
+class NewerBytearray(bytearray):
+    """Has the `repr` of Python 3.15."""
+
+    def __repr__(self):
+        return f"bytearray({bytes(self)!r})"
+
+
+@pytest.mark.parametrize("text", [bytearray, NewerBytearray])
+def test_a_row_is_hashed_as_python_3_14_writes_it(text):
+    rows = {
+        r"""(bytearray(b"O\'Brien"),)""": (text(b"O'Brien"),),
+        r"""(bytearray(b"\\\'\xff"), b"'", 1.5, None)""": (text(b"\\'\xff"), b"'", 1.5, None),
+        r"""(bytearray(b'(b"\''), bytearray(b''))""": (text(b"(b\"'"), text()),
+    }
+    for written, row in rows.items():
+        found = digests._hash_rows(lambda _, row=row: nullcontext([row]), {"t": ""})
+        assert found == {"t": hashlib.sha256(written.encode()).hexdigest()[:32]}
 
 
 def test_a_database_without_checks_opens_no_reader(tmp_path, monkeypatch):

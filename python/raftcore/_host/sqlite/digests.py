@@ -12,6 +12,7 @@ from contextlib import AbstractContextManager, closing
 from pathlib import Path
 
 from ..native import _check_digest_is_wanted
+from . import damage
 from .connection import GuardedConnection
 
 _SCHEMA = "SELECT type, name, sql FROM sqlite_master ORDER BY type, name"
@@ -26,23 +27,28 @@ _Rows = Callable[[str], AbstractContextManager[sqlite3.Cursor]]
 
 def of(db: GuardedConnection) -> dict[str, str]:
     """Return a hash of the schema, and one of each table's rows."""
-    return _hash_rows(db._rows, _queries(db))
+    with damage.naming_cure(db._path):
+        return _hash_rows(db._rows, _queries(db))
 
 
 def freeze(db: GuardedConnection) -> Callable[[], dict[str, str]]:
     """Return a function that another thread calls later, for what `of` would return now. Call this
     directly after a commit."""
-    queries = _queries(db)
-    return _PendingDigest(_open_reader(db._path, queries.values()), queries)
+    with damage.naming_cure(db._path):
+        queries = _queries(db)
+        return _PendingDigest(db._path, _open_reader(db._path, queries.values()), queries)
 
 
 class _PendingDigest:
-    def __init__(self, reader: sqlite3.Connection, queries: dict[str, str]) -> None:
+    def __init__(
+        self, path: Path | str, reader: sqlite3.Connection, queries: dict[str, str]
+    ) -> None:
+        self._path = path
         self._reader = reader
         self._queries = queries
 
     def __call__(self) -> dict[str, str]:
-        with closing(self._reader) as reader:
+        with damage.naming_cure(self._path), closing(self._reader) as reader:
             return _hash_rows(lambda query: closing(reader.execute(query)), self._queries)
 
     def __del__(self) -> None:
@@ -110,6 +116,25 @@ def _hash_rows(select: _Rows, queries: dict[str, str]) -> dict[str, str]:
         with select(query) as rows:
             for row in rows:
                 _check_digest_is_wanted()
-                digest.update(repr(row).encode())
+                digest.update(_row_text(row).encode())
         digests[name] = digest.hexdigest()[:32]
     return digests
+
+
+def _row_text(row: tuple[object, ...]) -> str:
+    """Return what `repr` gives before Python 3.15, which escapes every apostrophe in a `bytearray`.
+    Later versions escape none between double quotes."""
+    text = repr(row)
+    if '(b"' not in text:
+        return text
+    values = ", ".join(map(_value_text, row))
+    return f"({values},)" if len(row) == 1 else f"({values})"
+
+
+def _value_text(value: object) -> str:
+    if not isinstance(value, bytearray):
+        return repr(value)
+    text = repr(bytes(value))
+    if text.startswith('b"'):
+        text = text.replace("'", "\\'")
+    return f"bytearray({text})"

@@ -10,12 +10,8 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import BinaryIO, NoReturn
 
-from . import errors, files
+from . import damage, errors, files
 
-_CURE = (
-    "stop this member, move that file and its -wal and -shm files aside, and start the member, "
-    "which then rebuilds the file. If the damage returns, replace the member's disk"
-)
 # Only these findings count: the heading of those about pages, and the one about an unreadable row.
 # Others, such as those about constraints, can be the same on all members.
 _PAGES = b"*** in database main ***\n"
@@ -60,7 +56,7 @@ class Snapshots:
                 shutil.copyfileobj(pages, file)
 
     def _refuse(self, _: BinaryIO) -> NoReturn:
-        raise OSError(f"{self._path} is damaged ({self._damage}): {_CURE}")
+        raise OSError(damage.with_cure(self._path, self._damage))
 
     @contextmanager
     def _noting_damage(self) -> Generator[None]:
@@ -70,7 +66,7 @@ class Snapshots:
         except UnicodeDecodeError:  # SQLite's error quotes the schema that it cannot parse.
             self._damage = "its schema is malformed"
         except sqlite3.DatabaseError as error:
-            if errors.code(error) not in (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB):
+            if not damage.is_reported_by(error):
                 raise
             self._damage = str(error)
 

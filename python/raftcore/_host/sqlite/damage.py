@@ -1,0 +1,34 @@
+"""Recognises SQLite's reports of a damaged file, and names the cure."""
+
+from __future__ import annotations
+
+import sqlite3
+from collections.abc import Generator
+from contextlib import contextmanager
+from pathlib import Path
+
+from . import errors
+
+_CURE = (
+    "stop this member, move that file and its -wal and -shm files aside, and start the member, "
+    "which then rebuilds the file. If the damage returns, replace the member's disk"
+)
+
+
+def is_reported_by(error: sqlite3.Error) -> bool:
+    return errors.code(error) in (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
+
+
+def with_cure(path: Path | str, finding: object) -> str:
+    return f"{path} is damaged ({finding}): {_CURE}"
+
+
+@contextmanager
+def naming_cure(path: Path | str) -> Generator[None]:
+    """Add the cure to the text of an error that reports damage."""
+    try:
+        yield
+    except sqlite3.DatabaseError as error:
+        if is_reported_by(error):
+            error.args = (with_cure(path, error),)
+        raise
