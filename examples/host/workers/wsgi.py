@@ -8,7 +8,7 @@ import re
 from http import HTTPStatus
 from wsgiref.types import StartResponse, WSGIEnvironment
 
-from guestbook import SOCKET, status_of
+from guestbook import SOCKET, status_of, with_deadline
 
 import raftcore
 
@@ -18,12 +18,15 @@ JSON = "application/json"
 guestbook = raftcore.connect(SOCKET)
 
 
-def answer(method: str, name: str, request_id: str | None) -> object:
+def answer(method: str, name: str, request_id: str | None, deadline: str | None) -> object:
     if method != "POST":
         return guestbook.read("starting_with", name)
+    command: object = name
+    if deadline is not None:
+        command = with_deadline(name, request_id, deadline, guestbook.status())
     if request_id:
-        return guestbook.propose_once(request_id, name)
-    return guestbook.propose(name)
+        return guestbook.propose_once(request_id, command)
+    return guestbook.propose(command)
     # ANCHOR_END: calls
 
 
@@ -34,7 +37,7 @@ def long_poll(known: int) -> object:
     # ANCHOR_END: poll
 
 
-def respond(method: str, name: str, request_id: str | None) -> tuple[HTTPStatus, str, str]:
+def respond(method: str, name: str, environ: WSGIEnvironment) -> tuple[HTTPStatus, str, str]:
     """Return the status, the content type and the body."""
     if (method, name) == ("GET", "metrics"):
         return HTTPStatus.OK, "text/plain; version=0.0.4", guestbook.metrics()
@@ -43,14 +46,14 @@ def respond(method: str, name: str, request_id: str | None) -> tuple[HTTPStatus,
         return HTTPStatus(200 if status.is_ready else 503), JSON, status.to_json()
     if method == "GET" and (poll := re.fullmatch(r"after/(\d{1,19})", name)):
         return HTTPStatus.OK, JSON, json.dumps(long_poll(int(poll[1])))
-    return HTTPStatus.OK, JSON, json.dumps(answer(method, name, request_id))
+    request_id, deadline = environ.get("HTTP_IDEMPOTENCY_KEY"), environ.get("HTTP_DEADLINE")
+    return HTTPStatus.OK, JSON, json.dumps(answer(method, name, request_id, deadline))
 
 
 def app(environ: WSGIEnvironment, start_response: StartResponse) -> list[bytes]:
     name = environ["PATH_INFO"][1:].encode("latin-1").decode(errors="replace")
-    request_id = environ.get("HTTP_IDEMPOTENCY_KEY")
     try:
-        status, content_type, body = respond(environ["REQUEST_METHOD"], name, request_id)
+        status, content_type, body = respond(environ["REQUEST_METHOD"], name, environ)
     except raftcore.RaftError as error:
         status, content_type, body = status_of(error), JSON, json.dumps(str(error))
     start_response(f"{status} {status.phrase}", [("Content-Type", content_type)])

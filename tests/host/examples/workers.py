@@ -10,7 +10,6 @@ import itertools
 import json
 import os
 import re
-import shutil
 import signal
 import sys
 import threading
@@ -18,29 +17,18 @@ import unittest
 from collections import Counter
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, suppress
+from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
 
-from processes import PATIENCE_SECONDS, ClusterTest, free_addresses, request, wait_until
-
-ROOT = Path(__file__).resolve().parents[3]
-BIN = ROOT / "target/python-env/bin"
-IDS = (1, 2, 3)
-# gunicorn's control socket would be in the user's home folder.
-GUNICORN = "gunicorn -w 4 wsgi:app --bind 127.0.0.1:{} --no-control-socket"
-# On a busy machine, uvicorn would give up on a worker that starts slowly. But it also waits this
-# long for a worker that is killed during a check, so the time must be far below PATIENCE_SECONDS.
-UVICORN = "uvicorn --workers 4 asgi:app --port {} --no-access-log --timeout-worker-healthcheck 30"
+from guestbook_servers import BIN, GUNICORN, IDS, UVICORN, Servers
+from processes import PATIENCE_SECONDS, request, wait_until
 
 
-class Workers(ClusterTest):
+class Workers(Servers):
     def setUp(self) -> None:
-        for file in (ROOT / "examples/host/workers").glob("*.py"):
-            shutil.copy(file, self.cluster.folder)
-        self.members = ",".join(free_addresses(IDS).values())
-        self.servers = free_addresses(IDS)
+        super().setUp()
         self.is_over = threading.Event()
         # Each acknowledged name, with the place in the guestbook that the answer gave it.
         self.places: dict[str, int] = {}
@@ -102,6 +90,52 @@ class Workers(ClusterTest):
             self.assertEqual(json.loads(body)["names"], ["ann"])
             self.kill_server(id)
 
+    def test_400_long_polls_on_the_owner_fit_into_1024_files(self) -> None:
+        self.members = self.members.split(",")[0]
+        # With one worker, all polls reach the owner.
+        self.start(1, f"{UVICORN} --workers 1", before=("prlimit", "--nofile=1024"))
+        self.assertEqual(request([self.servers[1]], "POST", "/ann", Idempotency_Key=1), (200, "1"))
+        with ExitStack() as stack:
+            polls = [
+                stack.enter_context(
+                    closing(http.client.HTTPConnection(self.servers[1], timeout=PATIENCE_SECONDS))
+                )
+                for _ in range(400)
+            ]
+            # Half of the polls wait for indexes that never come, each for another one.
+            for number, poll in enumerate(polls):
+                poll.request("GET", f"/after/{1 if number < 200 else number}")
+            for _ in range(20):
+                self.assertEqual(self.get(1, "/readyz")[0], 200)
+                self.assertLess(len(os.listdir(f"/proc/{self.cluster[1].pid}/fd")), 600)
+            self.assertEqual(request([self.servers[1]], "POST", "/bob"), (200, "2"))
+            for poll in polls[:200]:
+                response = poll.getresponse()
+                answer = (response.status, response.read().decode())
+                if response.status == 503:  # On a busy machine, a poll can end before the write.
+                    answer = self.get(1, "/after/1")
+                self.assertEqual(answer, (200, '{"index":2,"names":["ann","bob"]}'))
+            self.assertEqual({poll.getresponse().status for poll in polls[200:]}, {503})
+        self.assertNotIn("Too many open files", self.cluster.log())
+
+    def test_a_long_poll_under_uvicorn_continues_with_the_next_owner(self) -> None:
+        self.members = self.members.split(",")[0]
+        self.start(1, UVICORN)
+        self.names, self.watchers = [], [[] for _ in range(8)]
+        self.servers[2] = self.servers[1]
+        with ThreadPoolExecutor(len(self.watchers)) as pool:
+            self.clients = [pool.submit(self.watch, names) for names in self.watchers]
+            try:
+                for _ in range(2):
+                    self.change()
+                    os.kill(self.workers(1, "has the host")[-1], signal.SIGKILL)
+                    self.change()
+            finally:
+                self.is_over.set()
+                self.kill_server(1)
+        for client in self.clients:
+            client.result()
+
     def change_under_takeovers(self) -> None:
         for _ in range(3):
             self.change_until_all_workers_have_answered()
@@ -157,30 +191,6 @@ class Workers(ClusterTest):
 
     # ---- Servers
 
-    def variables(self, id: int) -> dict[str, str]:
-        return {"GUESTBOOK_ID": str(id), "GUESTBOOK_MEMBERS": self.members}
-
-    def start(self, id: int, command: str) -> None:
-        program, *arguments = command.format(self.servers[id].split(":")[1]).split()
-        # The server gets its own process group, which identifies its workers.
-        self.cluster.start(id, "setsid", BIN / program, *arguments, env=self.variables(id))
-        self.cluster.callback(self.kill_server, id)
-
-    def kill_server(self, id: int) -> None:
-        if id in self.cluster.running:
-            with suppress(ProcessLookupError):
-                os.killpg(self.cluster.running[id].pid, signal.SIGKILL)
-            self.cluster.stop(id)
-
-    def workers(self, id: int, message: str) -> list[int]:
-        """Returns the server's running workers that have logged the message."""
-        found = []
-        for process in map(int, re.findall(rf"process (\d+): {message}", self.cluster.log(id))):
-            with suppress(ProcessLookupError):
-                if os.getpgid(process) == self.cluster[id].pid:
-                    found.append(process)
-        return found
-
     def kill_worker(self, id: int, *, is_owner: bool) -> None:
         def kill() -> int | None:
             owners = self.workers(id, "has the host")
@@ -193,13 +203,6 @@ class Workers(ClusterTest):
 
         wait_until("a worker to kill", kill)
         self.wait_for_writes()
-
-    def terms(self, id: int) -> list[int]:
-        return [int(it) for it in re.findall(r"starts the job in term (\d+)", self.cluster.log(id))]
-
-    def leader(self) -> int:
-        jobs = wait_until("a job", lambda: [(term, id) for id in IDS for term in self.terms(id)])
-        return max(jobs)[1]
 
     # ---- Clients
 
@@ -224,14 +227,6 @@ class Workers(ClusterTest):
                 self.places[name] = int(response.read())
             elif response.status == 503:
                 self.refused.add(name)
-
-    def get(self, id: int, path: str) -> tuple[int, str]:
-        with closing(
-            http.client.HTTPConnection(self.servers[id], timeout=PATIENCE_SECONDS)
-        ) as link:
-            link.request("GET", path)
-            response = link.getresponse()
-            return response.status, response.read().decode()
 
     def watch(self, names: list[str]) -> None:
         index = 0
