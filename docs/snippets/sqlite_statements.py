@@ -1,23 +1,33 @@
 """A replicated database whose commands are lists of SQL statements with their parameters."""
 
+# ANCHOR: statements
 import re
 import sqlite3
+import time
 from typing import Any
 
 import raftcore
 from raftcore.sqlite import Database
 
+Command = list[tuple[str, Any]]
 
-# ANCHOR: statements
+
 class Statements(Database):
-    migrations = ("PRAGMA raftcore_rules = 2; CREATE TABLE stock (item TEXT UNIQUE, count INT);",)
+    migrations = (
+        """
+        PRAGMA raftcore_rules = 2;
+        CREATE TABLE stock (item TEXT UNIQUE, count INT CHECK (count >= 0));
+        """,
+    )
     # These errors depend on a member's functions, extensions or version of Python.
+    # The pattern matches only at the start, because an error can quote a client's input.
     may_differ = re.compile(
-        "(no such|unknown) (function|collation|module|tokenizer)|arguments to function|user-defined"
-        "|(tokenizer|vtable) constructor|unrecognized option|no query solution|named parameter"
+        "^(error in .*: )?((no such|unknown) (function|collation|module|tokenizer)"
+        "|wrong number of arguments|(unable to set result from )?user-defined|error in tokenizer"
+        "|vtable constructor|unrecognized option|no query solution|Binding .* named parameter)"
     )
 
-    def apply(self, command: list[tuple[str, Any]], at: raftcore.At) -> list[list[Any]]:
+    def apply(self, command: Command, at: raftcore.At) -> list[list[Any]]:
         try:
             return [self.db.execute(sql, parameters).fetchall() for sql, parameters in command]
         except (sqlite3.Error, TypeError, ValueError) as error:
@@ -26,17 +36,50 @@ class Statements(Database):
             # After an error of the disk, the memory or a lock, raftcore still stops the member.
             raise raftcore.Rejected(str(error)) from error
 
+    def check(self, command: Command) -> None:
+        for statement in command:
+            try:
+                sql, parameters = statement
+                self.db.execute(f"EXPLAIN {sql}", parameters).fetchall()
+            except Exception as error:
+                if self.may_differ.search(str(error)):
+                    raise
+
+    def select(self, sql: str, parameters: Any = ()) -> list[Any]:
+        end = time.monotonic() + 0.2
+        self.db.set_progress_handler(lambda: time.monotonic() > end, 10_000)
+        try:
+            return self.db.execute(sql, parameters).fetchall()
+        finally:
+            self.db.set_progress_handler(None, 0)
+
+
+def run(
+    group: raftcore.Group[Statements], statements: Command, request_id: str | None = None
+) -> list[list[Any]]:
+    group.read(lambda it: it.check(statements))
+    if request_id is None:
+        return group.propose(statements)
+    return group.propose_once(request_id, statements)
+
 
 def add(group: raftcore.Group[Statements], item: str, count: int) -> None:
     insert = "INSERT OR IGNORE INTO stock VALUES (?, 0)"
     update = "UPDATE stock SET count = count + ? WHERE item = ?"
-    group.propose([(insert, [item]), (update, [count, item])])
+    run(group, [(insert, [item]), (update, [count, item])])
     # ANCHOR_END: statements
 
 
-members = {1: "127.0.0.1:0"}
-with Statements("stock.sqlite") as machine, raftcore.Host("log", id=1, members=members) as host:
+# ANCHOR: main
+with (
+    Statements("stock.sqlite") as machine,
+    raftcore.Host("log", id=1, members={1: "127.0.0.1:0"}, persist_interval=1) as host,
+):
     group = host.group(machine)
     add(group, "tea", 5)
-    add(group, "tea", -2)
-    assert group.propose([("SELECT * FROM stock", [])]) == [[("tea", 3)]]
+    try:
+        add(group, "rice", -2)
+    except raftcore.Rejected as error:
+        print(error)  # CHECK constraint failed: count >= 0
+    print(group.read(lambda it: it.select("SELECT * FROM stock")))  # [('tea', 5)]
+    # ANCHOR_END: main

@@ -8,6 +8,7 @@ import raftcore
 from raftcore.sqlite import Database
 
 
+# ANCHOR: stock
 class Stock(Database):
     migrations = (
         """
@@ -26,16 +27,20 @@ class Stock(Database):
         count: int = (row[0] if row else 0) + change
         self.db.execute("REPLACE INTO stock (item, count) VALUES (?, ?)", (item, count))
         return count
+        # ANCHOR_END: stock
 
 
 if len(sys.argv) != 2:
     sys.exit("usage: stock.py FOLDER")
 folder = Path(sys.argv[1])
 # For demonstration, run one member on any free port, with frequent snapshots.
+members = {1: "127.0.0.1:0"}
 with (
     suppress(KeyboardInterrupt),
     Stock(folder / "stock.sqlite") as stock,
-    raftcore.Host(folder / "log", id=1, members={1: "127.0.0.1:0"}, snapshot_entries=100) as host,
+    raftcore.Host(
+        folder / "log", id=1, members=members, persist_interval=1, snapshot_entries=100
+    ) as host,
 ):
     group = host.group(stock)
     for line in sys.stdin:

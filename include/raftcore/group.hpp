@@ -108,7 +108,8 @@ public:
     /// Like `propose`, but applies the command exactly once per `request_id`, which the client
     /// chooses (1 to 128 bytes). Repeating the call on any member returns the first result. Reusing
     /// an id for a different command fails with RAFTCORE_ERR_MISUSE and the detail
-    /// RAFTCORE_MISUSE_REQUEST_ID_REUSED.
+    /// RAFTCORE_MISUSE_REQUEST_ID_REUSED. A paused process can propose an attempt after
+    /// `request_window`, so give the command a deadline: see "Request ids" in the guide.
     answer propose_once(bytes_view request_id, bytes_view command, timeout time = {},
                         std::string *rejection = nullptr)
     {

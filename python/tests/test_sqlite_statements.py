@@ -13,8 +13,13 @@ TEA = ("INSERT INTO stock VALUES (?, ?)", ["tea", 1])
 
 
 @pytest.fixture
-def kind(monkeypatch):
-    return definitions_of(ROOT / "docs/snippets/sqlite_statements.py", monkeypatch).Statements
+def guide(monkeypatch):
+    return definitions_of(ROOT / "docs/snippets/sqlite_statements.py", monkeypatch)
+
+
+@pytest.fixture
+def kind(guide):
+    return guide.Statements
 
 
 @pytest.mark.parametrize(
@@ -36,6 +41,8 @@ def kind(monkeypatch):
         ("SELECT ?", [[]]),
         ("SELECT ?", [2**64]),
         ("SELECT :item", {"name": "tea"}),
+        ("SELECT json_extract('{}', ?)", ["no such function"]),
+        ("SELECT json_extract('{}', ?)", ["error in a: user-defined"]),
         ("SELECT 1",),
         "SELECT 1",
         (None, []),
@@ -43,10 +50,12 @@ def kind(monkeypatch):
     ],
     ids=str,
 )
-def test_a_mistake_rejects_the_whole_command(kind, tmp_path, mistake):
+def test_a_mistake_rejects_the_whole_command(guide, kind, tmp_path, mistake):
     with started(tmp_path, kind) as group:
         with pytest.raises(raft.Rejected):
             group.propose([TEA, mistake])
+        with pytest.raises(raft.Rejected):
+            guide.run(group, [TEA, mistake])
         assert query(group, "SELECT * FROM stock") == []
         assert group.propose([TEA, ("SELECT count FROM stock", [])]) == [[], [(1,)]]
 
@@ -65,6 +74,95 @@ def test_a_mistake_rejects_the_whole_command(kind, tmp_path, mistake):
 def test_what_another_member_may_have_stops_this_one(kind, tmp_path, statement, reason):
     with started(tmp_path, kind) as group, pytest.raises(raft.OutcomeUnknown, match=reason):
         group.propose([(statement, [])])
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "UPDATE stock SET item = now()",
+        "-- a comment\nINSERT INTO stock VALUES (lower(1, 2), 1)",
+        "DELETE FROM stock WHERE item = 'tea' COLLATE mine",
+    ],
+)
+def test_run_raises_instead_of_stopping_the_member(guide, kind, tmp_path, statement):
+    with started(tmp_path, kind) as group:
+        with pytest.raises(sqlite3.OperationalError, match=kind.may_differ):
+            guide.run(group, [TEA, ("a typo", []), (statement, [])])
+        assert group.index() == 0
+        assert guide.run(group, [TEA, ("SELECT * FROM stock", [])]) == [[], [("tea", 1)]]
+
+
+@pytest.mark.parametrize(
+    "statements",
+    [
+        ["CREATE TABLE other (n)", "INSERT INTO other VALUES (now())"],
+        ["CREATE VIRTUAL TABLE other USING mine"],
+        ["INSERT OR ROLLBACK INTO stock VALUES ('tea', -1)"],
+        ["EXPLAIN SELECT now()"],
+    ],
+    ids=str,
+)
+def test_what_run_cannot_catch_is_cured_by_a_skip(guide, kind, tmp_path, statements):
+    with started(tmp_path, kind) as group:
+        guide.add(group, "rice", 1)
+        with pytest.raises(raft.OutcomeUnknown):
+            guide.run(group, [(it, []) for it in statements])
+        group.skip_command(group.status().failed_command)
+    with started(tmp_path, kind) as group:
+        assert query(group, "SELECT * FROM stock") == [("rice", 1)]
+
+
+def test_only_a_constraint_or_a_trigger_is_a_condition(guide, kind, tmp_path):
+    class WithTrigger(kind):
+        migrations = (
+            *kind.migrations,
+            """CREATE TRIGGER keep BEFORE DELETE ON stock WHEN old.count > 0
+            BEGIN SELECT RAISE(ABORT, 'still in stock'); END""",
+        )
+
+    with started(tmp_path, WithTrigger) as group:
+        group.upgrade()
+        with pytest.raises(raft.Rejected, match="CHECK"):
+            guide.add(group, "rice", -2)
+        with pytest.raises(raft.Rejected, match="still in stock"):
+            guide.run(group, [TEA, ("DELETE FROM stock", [])])
+        guide.run(group, [TEA, ("DELETE FROM stock WHERE count = 0", [])])
+        assert query(group, "SELECT * FROM stock") == [("tea", 1)]
+
+
+def test_a_repetition_with_corrected_statements_is_refused(guide, kind, tmp_path):
+    with started(tmp_path, kind) as group:
+        with pytest.raises(raft.Rejected):
+            guide.run(group, [("INSRT", [])], "first")
+        with pytest.raises(raft.UsageError) as caught:
+            guide.run(group, [TEA], "first")
+        assert caught.value.is_request_id_reused
+        assert guide.run(group, [TEA], "second") == guide.run(group, [TEA], "second") == [[]]
+
+
+NUMBERS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n {}) SELECT max(i) FROM n"
+LONG = (NUMBERS.format("WHERE i < 100000"), [])
+
+
+def test_an_endless_read_ends_and_keeps_the_uncommitted_rows(guide, kind, tmp_path):
+    with started(tmp_path, kind) as group:
+        guide.add(group, "tea", 1)
+        with pytest.raises(sqlite3.OperationalError, match="interrupted"):
+            group.read(lambda it: it.select(NUMBERS.format("")))
+        assert guide.run(group, [LONG]) == [[(100000,)]]
+        assert group.read(lambda it: it.select("SELECT * FROM stock")) == [("tea", 1)]
+
+
+def test_a_progress_handler_that_stays_stops_the_member(kind, tmp_path):
+    with started(tmp_path, kind) as group:
+        group.read(lambda it: it.db.set_progress_handler(lambda: True, 10_000))
+        with pytest.raises(raft.OutcomeUnknown, match="interrupted"):
+            group.propose([LONG])
+
+
+@pytest.mark.parametrize("name", ["stock.py", "sqlite_statements.py"])
+def test_the_programs_to_copy_keep_their_replays_short(name):
+    assert "persist_interval=1" in (ROOT / "docs/snippets" / name).read_text()
 
 
 def test_the_one_member_without_a_function_stops_instead_of_diverging(kind, tmp_path):

@@ -86,7 +86,8 @@ func (g *Group) ProposeAsync(ctx context.Context, command []byte) *Pending[[]byt
 
 // ProposeOnce is like [Group.Propose], but takes a client-chosen request id of 1 to 128 bytes. The
 // command is applied exactly once: within [Options.RequestWindow], a retry on any member returns
-// the first result. So it is safe to retry after [ErrOutcomeUnknown].
+// the first result. So you can retry after [ErrOutcomeUnknown]. A paused process can propose an
+// attempt after that time, so give the command a deadline: see "Request ids" in the guide.
 //
 // If the request id was used with a different command, the error matches both [ErrMisuse] and
 // [ErrRequestIDReused]. A new id fails with [ErrNotAccepted] while the group's table of request ids

@@ -84,8 +84,10 @@ impl Group {
 
     /// Replicates a command exactly once for a client-chosen request id of 1 to 128 bytes. Within
     /// the time set by the option `request_window`, a retry on any member returns the first result.
-    /// Raises UsageError, with `is_request_id_reused` set, if the id was used for a different
-    /// command. Raises NotAccepted while the group's table of request ids is full.
+    /// A paused process can propose an attempt after that time, so give the command a deadline: see
+    /// "Request ids" in the guide. Raises UsageError, with `is_request_id_reused` set, if the id
+    /// was used for a different command. Raises NotAccepted while the group's table of request ids
+    /// is full.
     #[pyo3(signature = (request_id, command, *, timeout=None))]
     fn propose_once(
         &self,

@@ -141,9 +141,10 @@ pub unsafe extern "C" fn raftcore_group_propose_async(
 
 /// As raftcore_group_propose, but the command is applied exactly once per request id. The client
 /// chooses the id, of 1 to 128 bytes. For request_window_ms after the command was applied,
-/// repeating the call on any member returns the first result. Within that time, it is therefore
-/// safe to repeat the call after RAFTCORE_ERR_OUTCOME_UNKNOWN. The caller owns the buffer and frees
-/// it with raftcore_buffer_free.
+/// repeating the call on any member returns the first result. So you can repeat the call after
+/// RAFTCORE_ERR_OUTCOME_UNKNOWN. A paused process can propose an attempt after that time, so give
+/// the command a deadline: see "Request ids" in the guide. The caller owns the buffer and frees it
+/// with raftcore_buffer_free.
 ///
 /// Fails with RAFTCORE_ERR_MISUSE and the detail RAFTCORE_MISUSE_REQUEST_ID_REUSED if the request
 /// id was used with another command. Fails with RAFTCORE_ERR_NOT_ACCEPTED for a new request id

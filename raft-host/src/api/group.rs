@@ -98,6 +98,9 @@ impl Group {
     /// [`Options::request_window`](crate::Options::request_window) gets the first result or
     /// rejection. The id has 1 to 128 bytes; a client chooses it, for example at random.
     ///
+    /// A paused process can propose an attempt after that time, so give the command a deadline: see
+    /// "Request ids" in the guide.
+    ///
     /// # Errors
     /// Fails with the same errors as [`propose`](Self::propose), but an error describes only this
     /// attempt: an earlier attempt may have been applied. Returns

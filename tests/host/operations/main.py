@@ -26,6 +26,7 @@ MODULES = (
     "faults",
     "advice",
     "differing",
+    "unversioned",
 )
 
 

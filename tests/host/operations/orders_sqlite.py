@@ -1,7 +1,9 @@
 """The order service on SQLite whose members differ in `differing.py`, which describes its arguments
-and its input lines."""
+and its input lines. `unversioned.py` adds the bug `short`, which rejects keys and ids of over five
+characters, the variable NO_CHECKS, and the line `claim KEY ID`, which fails if the key exists."""
 
 import json
+import math
 import os
 import sys
 import uuid
@@ -19,23 +21,35 @@ class Orders(Database):
     def apply(self, command: list[str], at: raftcore.At) -> str:
         verb, key, *given = command
         wrong = {"random": uuid.uuid4().hex, "region": f"{os.environ['REGION']}{at.index}"}
-        id = given[0] if verb == "set" else wrong.get(bug, str(at.index))
-        self.db.execute("REPLACE INTO orders VALUES (?, ?)", (key, id))
+        id = given[0] if given else wrong.get(bug, str(at.index))
+        if bug == "short" and max(len(key), len(id)) > 5:
+            raise raftcore.Rejected("too long")
+        if verb == "claim":
+            self.db.execute("INSERT INTO orders VALUES (?, ?)", (key, id))
+        else:
+            self.db.execute("REPLACE INTO orders VALUES (?, ?)", (key, id))
         return id
 
 
 def answer(group: raftcore.Group[Orders], words: list[str]) -> object:
     if words[0] == "order":
         return group.propose_once(words[1], words)
-    if words[0] == "set":
+    if words[0] in ("set", "claim"):
         return group.propose(words)
     return json.dumps(group.read(lambda it: dict(it.db.execute("SELECT * FROM orders"))))
 
 
 addresses = {int(id): address for id, address in json.loads(members).items()}
+interval = math.inf if "NO_CHECKS" in os.environ else None
 with (
     Orders(Path(folder, "orders.sqlite")) as orders,
-    raftcore.Host(Path(folder, "log"), id=int(host_id), members=addresses, timeout=300) as host,
+    raftcore.Host(
+        Path(folder, "log"),
+        id=int(host_id),
+        members=addresses,
+        timeout=300,
+        verify_interval=interval,
+    ) as host,
 ):
     group = host.group(orders)
     for line in sys.stdin:
