@@ -138,7 +138,7 @@ class Guestbook(Servers):
 
 class Requests(Guestbook):
     def post(self, id: int, name: str, **headers: object) -> tuple[int, str]:
-        return request([self.servers[id]], "POST", f"/{name}", **headers)
+        return request([self.servers[id]], "POST", f"/{name}", "", **headers)
 
     def test_both_servers_give_the_statuses_of_the_page(self) -> None:
         # A program that copies the example has rejections of its own.
