@@ -131,7 +131,9 @@ class NewerBytearray(bytearray):
 
 
 @pytest.mark.parametrize("text", [bytearray, NewerBytearray])
-def test_a_row_is_hashed_as_python_3_14_writes_it(text):
+def test_a_row_is_hashed_as_python_3_14_writes_it(text, monkeypatch):
+    if text is NewerBytearray:
+        monkeypatch.setattr(digests, "_ESCAPES_APOSTROPHES", False)
     rows = {
         r"""(bytearray(b"O\'Brien"),)""": (text(b"O'Brien"),),
         r"""(bytearray(b"\\\'\xff"), b"'", 1.5, None)""": (text(b"\\'\xff"), b"'", 1.5, None),

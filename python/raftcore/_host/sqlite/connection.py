@@ -285,7 +285,8 @@ class GuardedConnection(CursorOwner):
             return sqlite3.SQLITE_OK
         self._has_new_schema |= action in _DEFINITIONS
         if action == sqlite3.SQLITE_ANALYZE or (action in _WRITES and first in _STATISTICS):
-            self._has_new_statistics = True
+            # A read can prepare such a statement, as with EXPLAIN, but cannot run it.
+            self._has_new_statistics |= self._functions.position is not None
         # Each statement of each cursor passes here, and needs a new reading of the clock.
         self._functions.time_of_read = None
         refusal = self._why_refused(action, (first or "").lower(), (second or "").lower(), schema)

@@ -22,6 +22,9 @@ _VIRTUAL_COLUMNS = "SELECT name FROM pragma_table_xinfo(?) WHERE hidden = 2"
 _OWN_COLLATIONS = """SELECT coll FROM pragma_index_list(?) AS list, pragma_index_xinfo(list.name)
     WHERE upper(coll) NOT IN ('BINARY', 'NOCASE', 'RTRIM')"""
 
+# Before 3.15, Python escapes every apostrophe in a `bytearray`, even between double quotes.
+_ESCAPES_APOSTROPHES = "\\" in repr(bytearray(b"'"))
+
 _Rows = Callable[[str], AbstractContextManager[sqlite3.Cursor]]
 
 
@@ -111,19 +114,19 @@ def _queries(db: GuardedConnection) -> dict[str, str]:
 
 def _hash_rows(select: _Rows, queries: dict[str, str]) -> dict[str, str]:
     digests: dict[str, str] = {}
+    text_of = repr if _ESCAPES_APOSTROPHES else _row_text
     for name, query in sorted(queries.items()):
         digest = hashlib.sha256()
         with select(query) as rows:
             for row in rows:
                 _check_digest_is_wanted()
-                digest.update(_row_text(row).encode())
+                digest.update(text_of(row).encode())
         digests[name] = digest.hexdigest()[:32]
     return digests
 
 
 def _row_text(row: tuple[object, ...]) -> str:
-    """Return what `repr` gives before Python 3.15, which escapes every apostrophe in a `bytearray`.
-    Later versions escape none between double quotes."""
+    """Return what `repr` gives before Python 3.15."""
     text = repr(row)
     if '(b"' not in text:
         return text
