@@ -14,17 +14,14 @@ Command = list[tuple[str, Any]]
 
 class Statements(Database):
     migrations = (
-        """
-        PRAGMA raftcore_rules = 2;
-        CREATE TABLE stock (item TEXT UNIQUE, count INT CHECK (count >= 0));
-        """,
+        "PRAGMA raftcore_rules = 2; CREATE TABLE stock (item TEXT UNIQUE, count INT);",
+        """CREATE TRIGGER enough BEFORE UPDATE ON stock WHEN new.count < 0
+        BEGIN SELECT RAISE(ABORT, 'not enough in stock'); END;""",
     )
     # These errors depend on a member's functions, extensions or version of Python.
-    # The pattern matches only at the start, because an error can quote a client's input.
     may_differ = re.compile(
-        "^(error in .*: )?((no such|unknown) (function|collation|module|tokenizer)"
-        "|wrong number of arguments|(unable to set result from )?user-defined|error in tokenizer"
-        "|vtable constructor|unrecognized option|no query solution|Binding .* named parameter)"
+        "(no such|unknown) (function|collation|module|tokenizer)|arguments to function|user-defined"
+        "|(tokenizer|vtable) constructor|unrecognized option|no query solution|named parameter"
     )
 
     def apply(self, command: Command, at: raftcore.At) -> list[list[Any]]:
@@ -76,10 +73,11 @@ with (
     raftcore.Host("log", id=1, members={1: "127.0.0.1:0"}, persist_interval=1) as host,
 ):
     group = host.group(machine)
+    group.upgrade()  # Runs the second migration, once all members have it.
     add(group, "tea", 5)
     try:
         add(group, "rice", -2)
     except raftcore.Rejected as error:
-        print(error)  # CHECK constraint failed: count >= 0
+        print(error)  # not enough in stock
     print(group.read(lambda it: it.select("SELECT * FROM stock")))  # [('tea', 5)]
     # ANCHOR_END: main

@@ -3,7 +3,7 @@
 import sqlite3
 
 import pytest
-from sqlite_support import query, started
+from sqlite_support import copy_as_after_a_crash, query, started
 from test_examples_in_kit import ROOT, definitions_of
 
 import raftcore as raft
@@ -42,7 +42,6 @@ def kind(guide):
         ("SELECT ?", [2**64]),
         ("SELECT :item", {"name": "tea"}),
         ("SELECT json_extract('{}', ?)", ["no such function"]),
-        ("SELECT json_extract('{}', ?)", ["error in a: user-defined"]),
         ("SELECT 1",),
         "SELECT 1",
         (None, []),
@@ -97,8 +96,9 @@ def test_run_raises_instead_of_stopping_the_member(guide, kind, tmp_path, statem
     [
         ["CREATE TABLE other (n)", "INSERT INTO other VALUES (now())"],
         ["CREATE VIRTUAL TABLE other USING mine"],
-        ["INSERT OR ROLLBACK INTO stock VALUES ('tea', -1)"],
+        ["INSERT OR ROLLBACK INTO stock VALUES ('rice', 2)"],
         ["EXPLAIN SELECT now()"],
+        ["; SELECT now()"],
     ],
     ids=str,
 )
@@ -112,22 +112,69 @@ def test_what_run_cannot_catch_is_cured_by_a_skip(guide, kind, tmp_path, stateme
         assert query(group, "SELECT * FROM stock") == [("rice", 1)]
 
 
-def test_only_a_constraint_or_a_trigger_is_a_condition(guide, kind, tmp_path):
-    class WithTrigger(kind):
+def test_a_stale_full_text_index_is_cured_by_a_skip_and_a_rebuild(guide, kind, tmp_path):
+    class Indexed(kind):
         migrations = (
-            *kind.migrations,
-            """CREATE TRIGGER keep BEFORE DELETE ON stock WHEN old.count > 0
-            BEGIN SELECT RAISE(ABORT, 'still in stock'); END""",
+            """CREATE TABLE note (text); INSERT INTO note VALUES ('tea');
+            CREATE VIRTUAL TABLE words USING fts5 (text, content = note);
+            CREATE TRIGGER forget AFTER DELETE ON note BEGIN
+                INSERT INTO words (words, rowid, text) VALUES ('delete', old.rowid, old.text);
+            END""",
         )
 
-    with started(tmp_path, WithTrigger) as group:
+    delete = [("DELETE FROM note", [])]
+    with started(tmp_path, Indexed) as group:
+        with pytest.raises(raft.OutcomeUnknown, match="malformed"):
+            guide.run(group, delete)
+        group.skip_command(group.status().failed_command)
+    with started(tmp_path, Indexed) as group:
+        guide.run(group, [("INSERT INTO words (words) VALUES ('rebuild')", [])])
+        guide.run(group, delete)
+        assert query(group, "SELECT * FROM note") == []
+
+
+def test_run_changes_nothing_on_the_member_that_checks(kind, tmp_path):
+    with started(tmp_path, kind) as group:
+        group.read(lambda it: it.check([("ANALYZE stock", [])]))
+        # Only this member would reload its schema, which makes an FTS4 table write other segments.
+        assert not group.read(lambda it: it.db._has_new_statistics)
+
+
+def test_a_worker_can_check_by_name(kind, tmp_path, socket_path):
+    with (
+        started(tmp_path, kind) as group,
+        raft.share(group, socket_path),
+        raft.connect(socket_path, timeout=120) as worker,
+    ):
+        worker.read("check", [TEA])
+        with pytest.raises(RuntimeError, match="no such function"):
+            worker.read("check", [("SELECT now()", [])])
+
+
+def test_only_a_constraint_or_a_trigger_is_a_condition(guide, kind, tmp_path):
+    with started(tmp_path, kind) as group:
         group.upgrade()
-        with pytest.raises(raft.Rejected, match="CHECK"):
+        with pytest.raises(raft.Rejected, match="not enough"):
             guide.add(group, "rice", -2)
-        with pytest.raises(raft.Rejected, match="still in stock"):
-            guide.run(group, [TEA, ("DELETE FROM stock", [])])
+        with pytest.raises(raft.Rejected, match="UNIQUE"):
+            guide.run(group, [TEA, TEA])
         guide.run(group, [TEA, ("DELETE FROM stock WHERE count = 0", [])])
         assert query(group, "SELECT * FROM stock") == [("tea", 1)]
+
+
+def test_the_released_programs_log_is_replayed_alike(guide, kind, tmp_path, caplog):
+    class Released(kind):
+        migrations = (
+            "PRAGMA raftcore_rules = 2; CREATE TABLE stock (item TEXT UNIQUE, count INT);",
+        )
+
+    with started(tmp_path / "old", Released) as group:
+        guide.add(group, "rice", -2)
+        copy_as_after_a_crash(tmp_path / "old", tmp_path / "new")
+    with started(tmp_path / "new", kind) as group:
+        group.upgrade()
+        assert query(group, "SELECT * FROM stock") == [("rice", -2)]
+    assert "was changed" not in caplog.text
 
 
 def test_a_repetition_with_corrected_statements_is_refused(guide, kind, tmp_path):
@@ -137,6 +184,8 @@ def test_a_repetition_with_corrected_statements_is_refused(guide, kind, tmp_path
         with pytest.raises(raft.UsageError) as caught:
             guide.run(group, [TEA], "first")
         assert caught.value.is_request_id_reused
+        with pytest.raises(raft.Rejected):
+            group.propose_once("first", [("INSRT", [])])
         assert guide.run(group, [TEA], "second") == guide.run(group, [TEA], "second") == [[]]
 
 

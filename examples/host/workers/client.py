@@ -54,6 +54,10 @@ class Client:
             raise ValueError("members must be a list of one or more addresses")
         self._members, self._tls = list(members), tls
         self._timeout, self._attempt_timeout = timeout, attempt_timeout
+        # Refuse a malformed address now, and not in the middle of a failover.
+        for member in members:
+            self._connection(member)
+            member.encode("idna")
         # The place in the list of the member that has answered last.
         self._first = 0
 
@@ -98,12 +102,7 @@ class Client:
     ) -> tuple[int, str]:
         """Return the status and the body. A failure of the network counts as 503 if nothing was
         sent, and otherwise as 504."""
-        timeout = self._attempt_timeout
-        with closing(
-            http.client.HTTPSConnection(member, timeout=timeout, context=self._tls)
-            if self._tls
-            else http.client.HTTPConnection(member, timeout=timeout)
-        ) as connection:
+        with closing(self._connection(member)) as connection:
             try:
                 connection.connect()
             except NETWORK_ERRORS as error:
@@ -116,6 +115,12 @@ class Client:
                 return 504, f"no answer: {error}"
         # A server that is killed within its headers can leave a status without a body.
         return (response.status, body) if body else (504, f"no body with status {response.status}")
+
+    def _connection(self, member: str) -> http.client.HTTPConnection:
+        timeout = self._attempt_timeout
+        if self._tls:
+            return http.client.HTTPSConnection(member, timeout=timeout, context=self._tls)
+        return http.client.HTTPConnection(member, timeout=timeout)
 
 
 def mutual_tls(authority: str, certificate: str, key: str) -> ssl.SSLContext:

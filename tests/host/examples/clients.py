@@ -22,6 +22,7 @@ from collections import Counter
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from http.client import InvalidURL
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from types import SimpleNamespace
@@ -103,6 +104,11 @@ class Rules(unittest.TestCase):
         self.assertEqual(self.outcome(503, 503), "NotApplied")
         for refusal in (412, 422):
             self.assertEqual(self.outcome(503, refusal, 200), "NotApplied")
+
+    def test_a_malformed_address_is_refused_before_any_call(self) -> None:
+        for address in (" 127.0.0.1:1", "127.0.0.1:port", "a..b:1"):
+            with self.assertRaises((ValueError, InvalidURL)):
+                load_client().Client(["127.0.0.1:1", address])
 
     def test_all_attempts_have_one_id_and_one_deadline(self) -> None:
         self.assertEqual(self.outcome("hang", 503, 504, 200), "7")

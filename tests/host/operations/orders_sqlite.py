@@ -1,6 +1,7 @@
 """The order service on SQLite whose members differ in `differing.py`, which describes its arguments
 and its input lines. `unversioned.py` adds the bug `short`, which rejects keys and ids of over five
-characters, the variable NO_CHECKS, and the line `claim KEY ID`, which fails if the key exists."""
+characters, and the variable NO_CHECKS. It also adds the lines `delete KEY`, `claim KEY ID`, which
+fails if the key exists, and `newer KEY ID`, a claim that only the program with that bug knows."""
 
 import json
 import math
@@ -24,7 +25,11 @@ class Orders(Database):
         id = given[0] if given else wrong.get(bug, str(at.index))
         if bug == "short" and max(len(key), len(id)) > 5:
             raise raftcore.Rejected("too long")
-        if verb == "claim":
+        if verb == "newer" and bug != "short":
+            raise raftcore.Rejected("unknown verb")
+        if verb == "delete":
+            self.db.execute("DELETE FROM orders WHERE key = ?", (key,))
+        elif verb in ("claim", "newer"):
             self.db.execute("INSERT INTO orders VALUES (?, ?)", (key, id))
         else:
             self.db.execute("REPLACE INTO orders VALUES (?, ?)", (key, id))
@@ -34,7 +39,7 @@ class Orders(Database):
 def answer(group: raftcore.Group[Orders], words: list[str]) -> object:
     if words[0] == "order":
         return group.propose_once(words[1], words)
-    if words[0] in ("set", "claim"):
+    if words[0] in ("set", "claim", "newer", "delete"):
         return group.propose(words)
     return json.dumps(group.read(lambda it: dict(it.db.execute("SELECT * FROM orders"))))
 

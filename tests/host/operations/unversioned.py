@@ -54,16 +54,23 @@ class Sqlite(differing.Orders):
         self.rebuild()
         self.expect_cure()
 
-    def test_a_row_that_a_rebuild_displaces_is_written_back_from_a_copy(self) -> None:
+    def test_rows_that_a_rebuild_displaces_or_rejects_are_written_back_from_a_copy(self) -> None:
         self.acknowledge_long_keys()
         self.cluster.kill(*HOSTS)
         self.start(*HOSTS, bug=BUG)
         self.assertEqual(self.cluster[1].call("claim tea too-long"), "too long")
         self.acknowledged["tea"] = self.cluster[1].call("claim tea ann")
+        self.acknowledged["rice"] = self.cluster[1].call("newer rice bob")
         self.stop_and_copy()
         self.rebuild()
-        self.assertEqual(self.state(1), self.acknowledged | {"tea": "too-long"})
-        self.cluster[1].call(f"set tea {self.rows_in(self.folder / 'copy-1')['tea']}")
+
+        # Step 4.
+        rebuilt, copy = self.state(1), self.rows_in(self.folder / "copy-1")
+        missing = dict(copy.items() - rebuilt.items())
+        self.assertEqual((rebuilt["tea"], missing), ("too-long", {"tea": "ann", "rice": "bob"}))
+        self.cluster[1].call("delete tea")
+        for key, id in missing.items():
+            self.assertEqual(self.cluster[1].call(f"claim {key} {id}"), id)
         self.expect_cure()
 
     def test_members_that_differ_without_a_faulty_replay_are_restored(self) -> None:
