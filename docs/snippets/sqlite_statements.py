@@ -73,7 +73,7 @@ with (
     raftcore.Host("log", id=1, members={1: "127.0.0.1:0"}, persist_interval=1) as host,
 ):
     group = host.group(machine)
-    group.upgrade()  # Runs the second migration, once all members have it.
+    group.upgrade()  # Runs the second migration. Fails until all members have it.
     add(group, "tea", 5)
     try:
         add(group, "rice", -2)

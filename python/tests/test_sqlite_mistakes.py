@@ -1,6 +1,7 @@
 """Tests what `raftcore.sqlite` does about a program's mistake that counts as a bad value."""
 
 import pytest
+from conftest import free_addresses
 from processes import wait_until
 from sqlite_support import Scripted, committed, copy_as_after_a_crash, query, sql, started
 
@@ -104,6 +105,27 @@ def test_rows_that_a_mistaken_program_rejects_in_its_replay_return_after_a_crash
         copy_as_after_a_crash(tmp_path / "bad", tmp_path / "corrected")
     with started(tmp_path / "corrected") as group:
         assert query(group, "SELECT note FROM t") == [("tea",)]
+
+
+def test_after_the_steps_for_a_new_sqlite_not_even_a_new_member_replays_a_command(tmp_path):
+    with started(tmp_path) as group:
+        group.propose(f"db.execute({INSERT!r}, ('tea',))")
+        group.snapshot()
+        group.verify()
+        group.snapshot()
+    # The mistake stands for an SQLite that judges the command differently.
+    addresses = free_addresses(2)
+    members = {1: addresses[1]}
+    with (
+        Mistaken(tmp_path / "db") as one,
+        Mistaken(tmp_path / "db-2") as two,
+        raft.Host(tmp_path / "log", id=1, members=members, timeout=120) as first,
+        raft.Host(tmp_path / "log-2", id=2, members=members, listen=addresses[2]) as second,
+    ):
+        group, added = first.group(one), second.group(two)
+        group.add_member(2, addresses[2])
+        group.wait_until_voter(2)
+        assert query(added, "SELECT note FROM t") == [("tea",)]
 
 
 def test_those_rows_also_return_after_a_verify(tmp_path):

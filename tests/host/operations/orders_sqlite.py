@@ -1,7 +1,8 @@
 """The order service on SQLite whose members differ in `differing.py`, which describes its arguments
 and its input lines. `unversioned.py` adds the bug `short`, which rejects keys and ids of over five
 characters, and the variable NO_CHECKS. It also adds the lines `delete KEY`, `claim KEY ID`, which
-fails if the key exists, and `newer KEY ID`, a claim that only the program with that bug knows."""
+fails if the key exists, and `newer KEY ID`, a claim that only the program with that bug knows.
+`newest KEY ID` is a `set` at which the other programs stop."""
 
 import json
 import math
@@ -27,6 +28,8 @@ class Orders(Database):
             raise raftcore.Rejected("too long")
         if verb == "newer" and bug != "short":
             raise raftcore.Rejected("unknown verb")
+        if verb == "newest" and bug != "short":
+            raise ValueError("unknown verb")
         if verb == "delete":
             self.db.execute("DELETE FROM orders WHERE key = ?", (key,))
         elif verb in ("claim", "newer"):
@@ -39,7 +42,7 @@ class Orders(Database):
 def answer(group: raftcore.Group[Orders], words: list[str]) -> object:
     if words[0] == "order":
         return group.propose_once(words[1], words)
-    if words[0] in ("set", "claim", "newer", "delete"):
+    if words[0] in ("set", "claim", "newer", "newest", "delete"):
         return group.propose(words)
     return json.dumps(group.read(lambda it: dict(it.db.execute("SELECT * FROM orders"))))
 

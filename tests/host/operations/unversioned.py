@@ -34,11 +34,14 @@ class Sqlite(differing.Orders):
         for host in HOSTS:
             shutil.copytree(self.disk(host), self.folder / f"copy-{host}")
 
-    def rebuild(self) -> None:
-        """Step 2."""
+    def move_files_aside(self) -> None:
         for host in HOSTS:
             for file in list(self.disk(host).glob("orders.sqlite*")):
                 file.rename(file.with_name(f"aside-{file.name}"))
+
+    def rebuild(self) -> None:
+        """Step 2."""
+        self.move_files_aside()
         self.start(*HOSTS)
 
     def test_rows_that_all_members_lost_unnoticed_return_with_a_rebuild(self) -> None:
@@ -72,6 +75,26 @@ class Sqlite(differing.Orders):
         for key, id in missing.items():
             self.assertEqual(self.cluster[1].call(f"claim {key} {id}"), id)
         self.expect_cure()
+
+    def test_a_command_at_which_a_rebuild_stops_is_skipped_and_repeated(self) -> None:
+        self.acknowledge_long_keys()
+        self.cluster.kill(*HOSTS)
+        self.start(*HOSTS, bug=BUG)
+        self.acknowledged["rice"] = self.cluster[1].call("newest rice bob")
+        self.stop_and_copy()
+        self.move_files_aside()
+        for host in HOSTS:
+            self.launch(host)
+        for host in HOSTS:
+            wait_until("the stop", partial(self.has_stopped, host))
+        self.tool("log", "skip", self.data(1), 21, "--yes")
+        self.cluster.stop(*HOSTS)
+        self.start(*HOSTS)
+        self.cluster[1].call(f"set rice {self.rows_in(self.folder / 'copy-1')['rice']}")
+        self.expect_cure()
+
+    def has_stopped(self, host: int) -> bool:
+        return "unknown verb" in self.execute("raftcore", "status", self.data(host)).stdout
 
     def test_members_that_differ_without_a_faulty_replay_are_restored(self) -> None:
         self.acknowledge_long_keys()
