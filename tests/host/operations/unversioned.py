@@ -76,7 +76,7 @@ class Sqlite(differing.Orders):
             self.assertEqual(self.cluster[1].call(f"claim {key} {id}"), id)
         self.expect_cure()
 
-    def test_a_command_at_which_a_rebuild_stops_is_skipped_and_repeated(self) -> None:
+    def test_a_command_at_which_a_rebuild_stops_is_skipped_and_its_row_written_back(self) -> None:
         self.acknowledge_long_keys()
         self.cluster.kill(*HOSTS)
         self.start(*HOSTS, bug=BUG)
