@@ -2023,7 +2023,8 @@ typedef struct raftcore_ready {
     /// The new soft state if the leader or the role has changed; otherwise NULL. It needs no
     /// action.
     const raftcore_soft_state *soft_state;
-    /// The hard state to persist; NULL if it has not changed.
+    /// The hard state to persist; NULL if it has not changed and committed has no membership
+    /// change.
     const raftcore_hard_state *hard_state;
     /// A snapshot to persist and to restore the application from; otherwise NULL. It replaces the
     /// whole log.
@@ -2039,8 +2040,8 @@ typedef struct raftcore_ready {
     /// Reads that can be answered once their index is applied.
     raftcore_read_states read_states;
     /// 1 if snapshot, entries and hard_state must be synced to disk before messages_after_sync are
-    /// sent. 0 if a write without a sync is enough, because the node can relearn any state that a
-    /// crash loses.
+    /// sent, and before a membership change is applied. 0 if a write without a sync is enough,
+    /// because the node can relearn any state that a crash loses.
     uint32_t must_sync;
     /// Reserved; always zero.
     uint32_t reserved;

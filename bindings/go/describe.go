@@ -59,6 +59,8 @@ func IsEmptyHardState(st *pb.HardState) bool { return upstream.IsEmptyHardState(
 func IsEmptySnap(sp *pb.Snapshot) bool { return upstream.IsEmptySnap(sp) }
 
 // MustSync reports whether a write must be synced before messages that depend on it are sent.
+// Prefer the field of the Ready, which is also set for a snapshot and for a committed membership
+// change.
 func MustSync(st, prevst *pb.HardState, entsnum int) bool {
 	return upstream.MustSync(st, prevst, entsnum)
 }

@@ -12,8 +12,8 @@ import (
 // node reads it without calling back into Go.
 //
 // DurableStorage has all the methods of a [MemoryStorage]. Append, SetHardState and ApplySnapshot
-// sync before they return, except for a hard state in which only the commit index changed. Persist
-// stores a whole Ready with one write and one sync.
+// sync before they return, except for the hard state of a Ready without MustSync. Persist stores a
+// whole Ready with one write and one sync.
 //
 // Only one node at a time can use a group's storage. Close the node first (Stop, or
 // [RawNode.Close]), then the storage. The storage's methods may be called from any goroutine.

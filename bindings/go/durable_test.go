@@ -437,7 +437,9 @@ func (l *soleMember) settleAsync(t *testing.T,
 					l.apply(m.Entries)
 				}
 				for _, response := range m.Responses {
-					must(t, l.Step(response))
+					if response.GetTo() == 1 {
+						must(t, l.Step(response))
+					}
 				}
 			}
 		}

@@ -22,7 +22,7 @@ public:
     uint64_t number() const noexcept { return raw_->number; }
     /// The new soft state if the leader or the role has changed; otherwise null.
     const raftcore_soft_state *soft_state() const noexcept { return raw_->soft_state; }
-    /// The hard state to persist; null if it has not changed.
+    /// The hard state to persist; null if it has not changed and no membership change is committed.
     const raftcore_hard_state *hard_state() const noexcept { return raw_->hard_state; }
     /// The snapshot to persist and to restore the application from, or null.
     const raftcore_snapshot *snapshot() const noexcept { return raw_->snapshot; }

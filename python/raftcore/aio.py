@@ -401,7 +401,8 @@ class Node:
         return await self.change_members(ConfChange(ConfChangeKind.ADD_LEARNER, member, context))
 
     async def remove(self, member: int) -> ConfState:
-        """Remove `member` from the group."""
+        """Remove `member` from the group. Stop that member only after a remaining one has applied a
+        later proposal, because the others may need its vote until then."""
         return await self.change_members(ConfChange(ConfChangeKind.REMOVE, member))
 
     async def transfer_leader(self, to: int) -> None:

@@ -592,3 +592,34 @@ asyncio.run(main())
 @pytest.mark.skipif(sys.platform == "win32", reason="needs a limit of file descriptors")
 def test_a_node_out_of_file_descriptors_waits_and_loses_nothing(tmp_path):
     subprocess.run([sys.executable, "-P", "-c", NO_DESCRIPTORS, tmp_path], check=True, timeout=60)
+
+
+def test_a_survivor_remembers_a_removal_after_a_kill(tmp_path):
+    network = aio.LocalNetwork()
+
+    @contextlib.asynccontextmanager
+    async def member(node_id, folder):
+        with raft.DurableStorage(tmp_path / folder, voters=[1, 2], reserve_bytes=0) as storage:
+            async with aio.Node(
+                raft.Config(id=node_id),
+                storage=storage,
+                transport=network.transport(node_id),
+                apply=Counter().apply,
+                tick_seconds=TICK,
+            ) as node:
+                network.join(node)
+                yield node
+
+    @run
+    async def main():
+        async with member(1, "1") as one, member(2, "2") as two:
+            await one.wait_for_leader()
+            survivor, removed = (one, two) if one.is_leader else (two, one)
+            assert (await survivor.remove(removed.id)).voters == (survivor.id,)
+            # A copy of the open folder holds what a kill would leave.
+            shutil.copytree(tmp_path / str(survivor.id), tmp_path / "killed")
+        async with member(survivor.id, "killed") as alone:
+            await alone.wait_for_leader()
+            assert alone.status().conf_state.voters == (survivor.id,)
+
+    main()

@@ -198,9 +198,6 @@ impl<S: Storage> Node<S> {
     /// # Errors
     /// [`Error::Storage`] when the node was due to campaign and could not read the log to check for
     /// a pending membership change. The tick then has no effect.
-    ///
-    /// A known fault gives that error while entries are compacted, but not yet reported as applied.
-    /// `campaign` and the `step` of a leadership transfer then fail in the same way.
     pub fn tick(&mut self) -> Result<(), Error> {
         self.check_fault()?;
         self.raft.core.report_storage_warning();
@@ -354,16 +351,16 @@ impl<S: Storage> Node<S> {
         self.call(|raft| raft.propose_conf_change((kind, data)))
     }
 
-    /// Applies a committed membership change. Call this for each change in a [`Ready`]'s
-    /// `committed`, at any time before `advance`. To veto a change, omit the call on every node.
-    /// Applying a change twice is harmless.
+    /// Applies a committed membership change that the application has decoded. Use this only to
+    /// veto single steps of a change. Otherwise call
+    /// [`apply_conf_change_entry`](Self::apply_conf_change_entry), which is exact, because it knows
+    /// the entry's index. Without the index, a restart in a joint membership can apply an old
+    /// change again, and end in a wrong membership.
     ///
     /// The node ignores an outdated membership change, that is, one that a later snapshot already
     /// contains. With asynchronous storage writes, it recognises such a change by its contents,
     /// until the apply thread has responded. It applies a change that a later entry repeats, and
     /// then the outdated changes that may undo that one. That can still end in a wrong membership.
-    /// [`apply_conf_change_entry`](Self::apply_conf_change_entry) is exact, because it knows the
-    /// entry's index.
     ///
     /// # Errors
     /// Fails only with [`Error::Faulted`]. An invalid change is not an error: it is skipped, and
@@ -376,7 +373,9 @@ impl<S: Storage> Node<S> {
         self.call(|raft| Ok(raft.apply_conf_change(change, None)))
     }
 
-    /// Applies the membership change in a committed entry. Does nothing for a normal entry.
+    /// Applies the membership change in a committed entry. Call this for each change in a
+    /// [`Ready`]'s `committed`, at any time before `advance`. To veto a change, omit the call on
+    /// every node. Applying a change twice is harmless. The call does nothing for a normal entry.
     ///
     /// # Errors
     /// Fails with the same errors as [`apply_conf_change`](Self::apply_conf_change).

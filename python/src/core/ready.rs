@@ -99,7 +99,7 @@ impl Ready {
         self.contents.soft_state.map(Into::into)
     }
 
-    /// The hard state to persist, or None if it is unchanged.
+    /// The hard state to persist, or None if it is unchanged and no membership change is committed.
     #[getter]
     fn hard_state(&self) -> Option<values::HardState> {
         self.contents.hard_state.map(Into::into)
@@ -154,7 +154,8 @@ impl Ready {
         tuple(py, &self.read_states, states.map(values::ReadState::from))
     }
 
-    /// Whether the write must be synced before `messages_after_sync` are sent.
+    /// Whether the write must be synced before `messages_after_sync` are sent, and before a
+    /// membership change is applied.
     #[getter]
     const fn must_sync(&self) -> bool {
         self.contents.must_sync
@@ -238,7 +239,7 @@ pub(crate) struct StorageAppend {
 
 #[pymethods]
 impl StorageAppend {
-    /// The hard state to persist, or None if it is unchanged.
+    /// The hard state to persist, or None if it is unchanged and no membership change is committed.
     #[getter]
     fn hard_state(&self) -> Option<values::HardState> {
         self.inner.hard_state.map(Into::into)

@@ -3,6 +3,7 @@
 
 use super::{Node, ReadyState};
 use crate::core::Core;
+use crate::entry::Entry;
 use crate::error::{Error, Misuse, StorageError};
 use crate::ids::{Index, Position, Term};
 use crate::log::Storage;
@@ -82,13 +83,21 @@ impl<S: Storage> Node<S> {
             #[cfg(debug_assertions)]
             (self.last_hard_state = core.hard_state());
         }
-        // Sync for new entries and for a changed term or vote. A changed commit index needs no
-        // sync, because the node can relearn it from the leader after a crash.
+        // Sync for new entries and for a changed term or vote. A changed commit index usually needs
+        // no sync, because the node can relearn it from the leader after a crash.
         ready.must_sync = pending.has(Pending::VOTE) || !ready.entries.is_empty();
         if pending.has(Pending::SNAPSHOT) {
             ready.snapshot = core.log.unstable_snapshot().cloned();
-            ready.syncs_only_snapshot = !ready.must_sync;
-            ready.must_sync = true;
+            ready.add_sync();
+        }
+        // The commit index that covers a membership change is synced. The application may stop a
+        // removed member, and a node that forgot the removal would wait for that member's vote for
+        // ever. The hard state is repeated, because an earlier Ready may have had this commit
+        // index, and many applications do not sync without a write.
+        if ready.committed.iter().any(Entry::is_conf_change) {
+            ready.repeats_hard_state = ready.hard_state.is_none();
+            ready.hard_state = Some(core.hard_state());
+            ready.add_sync();
         }
         if pending.has(Pending::SOFT_STATE) {
             let soft_state = self.raft.soft_state();

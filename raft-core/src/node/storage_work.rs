@@ -33,11 +33,11 @@ impl<S: Storage> Node<S> {
         let node = self.id();
         let log = &self.raft.core.log;
         let written = log.has_unstable().then(|| log.last());
-        let nothing_to_write = ready.entries.is_empty()
-            && ready.hard_state.is_none()
-            && ready.snapshot.is_none()
-            && ready.messages_after_sync.is_empty();
-        if !nothing_to_write {
+        let has_new_work = !ready.entries.is_empty()
+            || ready.hard_state.is_some() && !ready.repeats_hard_state
+            || ready.snapshot.is_some()
+            || !ready.messages_after_sync.is_empty();
+        if has_new_work || ready.repeats_hard_state {
             let messages = &mut ready.messages_after_sync;
             let mut replies = Vec::with_capacity(messages.len().saturating_add(1));
             for message in messages.drain(..) {
@@ -47,7 +47,7 @@ impl<S: Storage> Node<S> {
                     Reply::Peer(message)
                 });
             }
-            if written.is_some() || ready.snapshot.is_some() {
+            if has_new_work && (written.is_some() || ready.snapshot.is_some()) {
                 let (term, snapshot) = (self.raft.core.term(), ready.snapshot.clone());
                 let kind = LocalKind::Appended { term, last: written, snapshot };
                 replies.push(Reply::Local(self.attach(kind)));

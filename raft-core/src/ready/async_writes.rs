@@ -28,7 +28,7 @@ pub struct StorageAppend {
     pub snapshot: Option<Arc<Snapshot>>,
     /// Entries to append. They overwrite any stored entries from their first index on.
     pub entries: Entries,
-    /// Whether the writes must be synced before the replies are delivered.
+    /// Whether the writes must be synced before the replies are delivered, even if there are none.
     pub must_sync: bool,
     /// The replies to deliver once the writes are durable.
     pub replies: Vec<Reply>,

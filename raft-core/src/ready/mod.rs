@@ -30,8 +30,8 @@ use crate::wire::schema;
 ///    torn writes;
 /// 3. send `messages_after_sync`, but only once the writes of step 2 are durable;
 /// 4. restore the application from `snapshot`, apply `committed` in order, and call
-///    [`apply_conf_change`](crate::Node::apply_conf_change) for each membership change in
-///    `committed`;
+///    [`apply_conf_change_entry`](crate::Node::apply_conf_change_entry) for each membership change
+///    in `committed`;
 /// 5. serve the reads in `read_states` whose index is applied;
 /// 6. [`advance`](crate::Node::advance).
 ///
@@ -49,7 +49,7 @@ pub struct ReadyContents {
     pub(crate) number: u64,
     /// Set if the leader or the role changed. Informational; it is not persisted.
     pub soft_state: Option<SoftState>,
-    /// The hard state to persist, if it changed.
+    /// The hard state to persist, if it changed or `committed` has a membership change.
     pub hard_state: Option<HardState>,
     /// Reads that can be served once their index is applied.
     pub read_states: Vec<ReadState>,
@@ -66,12 +66,15 @@ pub struct ReadyContents {
     /// to `append`.
     pub messages_after_sync: Vec<Message>,
     /// Whether the snapshot, entries and hard state must be synced to disk before
-    /// `messages_after_sync` are sent. If false, an unsynced write is enough, because the node can
-    /// relearn anything that a crash loses.
+    /// `messages_after_sync` are sent, and before a membership change is applied. If false, an
+    /// unsynced write is enough, because the node can relearn anything that a crash loses.
     pub must_sync: bool,
-    /// Whether the snapshot is the only reason for `must_sync`. If so, `describe` does not print
-    /// `must_sync`, to match etcd's raft, which does not set it for a snapshot.
-    pub(crate) syncs_only_snapshot: bool,
+    /// Whether a snapshot or a committed membership change is the only reason for `must_sync`.
+    /// etcd's raft syncs for neither, so `describe` does not print that flag.
+    pub(crate) is_sync_added: bool,
+    /// Whether `hard_state` is unchanged since an earlier Ready. etcd's raft repeats none, so
+    /// `describe` does not print it.
+    pub(crate) repeats_hard_state: bool,
     /// Only with asynchronous storage writes: work for the append thread.
     pub append: Option<StorageAppend>,
     /// Only with asynchronous storage writes: work for the apply thread.
@@ -111,6 +114,7 @@ impl Ready {
         contents.number = 0;
         contents.soft_state = None;
         contents.hard_state = None;
+        (contents.is_sync_added, contents.repeats_hard_state) = (false, false);
         contents.entries.clear();
         contents.committed.clear();
         // The remaining fields are usually empty already, because the application has drained them.
@@ -140,10 +144,16 @@ impl ReadyContents {
             && self.snapshot.is_none()
     }
 
+    /// Sets `must_sync` for a reason that etcd's raft does not have.
+    pub(crate) const fn add_sync(&mut self) {
+        self.is_sync_added |= !self.must_sync;
+        self.must_sync = true;
+    }
+
     #[cold]
     fn clear_rest(&mut self) {
         self.read_states.clear();
-        (self.snapshot, self.syncs_only_snapshot) = (None, false);
+        self.snapshot = None;
         self.messages.clear();
         self.messages_after_sync.clear();
         (self.append, self.apply) = (None, None);
@@ -156,22 +166,28 @@ impl ReadyContents {
     }
 
     /// Formats the Ready as text for scenario tests, with all messages in the order in which they
-    /// are sent.
+    /// are sent. The text is that of etcd's raft, so it omits the sync for a snapshot or a
+    /// membership change, and a repeated hard state.
     #[must_use]
     pub fn describe(&self) -> String {
         let mut messages: Vec<schema::Message> =
             self.messages.iter().chain(&self.messages_after_sync).map(Into::into).collect();
-        messages.extend(self.append.as_ref().map(StorageAppend::to_flat));
+        let mut append = self.append.clone();
+        if self.repeats_hard_state {
+            append = append.filter(|work| !work.entries.is_empty() || !work.replies.is_empty());
+            append.iter_mut().for_each(|work| work.hard_state = None);
+        }
+        messages.extend(append.as_ref().map(StorageAppend::to_flat));
         messages.extend(self.apply.as_ref().map(StorageApply::to_flat));
         describe::ReadyParts {
             soft_state: self.soft_state.as_ref(),
-            hard_state: self.hard_state.as_ref(),
+            hard_state: self.hard_state.as_ref().filter(|_| !self.repeats_hard_state),
             read_states: &self.read_states,
             entries: &self.entries,
             snapshot: self.snapshot.as_deref(),
             committed: &self.committed,
             messages: &messages,
-            must_sync: self.must_sync && !self.syncs_only_snapshot,
+            must_sync: self.must_sync && !self.is_sync_added,
         }
         .to_string()
     }

@@ -589,6 +589,8 @@ fn overtaken(before: &[&str], after: &[&str]) -> Member {
             node.drain();
             node.run_append();
             node.drain();
+            // The second write is the sync for the committed change.
+            node.run_append();
         }
     };
     commit(&mut node, 1, before);

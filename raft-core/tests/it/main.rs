@@ -30,6 +30,7 @@ mod paper;
 mod poison;
 mod proposals;
 mod reads;
+mod removal;
 mod replication;
 mod restart;
 mod restart_membership;

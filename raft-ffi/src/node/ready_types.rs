@@ -89,7 +89,8 @@ pub struct raftcore_ready {
     /// The new soft state if the leader or the role has changed; otherwise NULL. It needs no
     /// action.
     pub soft_state: *const raftcore_soft_state,
-    /// The hard state to persist; NULL if it has not changed.
+    /// The hard state to persist; NULL if it has not changed and committed has no membership
+    /// change.
     pub hard_state: *const raftcore_hard_state,
     /// A snapshot to persist and to restore the application from; otherwise NULL. It replaces the
     /// whole log.
@@ -105,8 +106,8 @@ pub struct raftcore_ready {
     /// Reads that can be answered once their index is applied.
     pub read_states: raftcore_read_states,
     /// 1 if snapshot, entries and hard_state must be synced to disk before messages_after_sync are
-    /// sent. 0 if a write without a sync is enough, because the node can relearn any state that a
-    /// crash loses.
+    /// sent, and before a membership change is applied. 0 if a write without a sync is enough,
+    /// because the node can relearn any state that a crash loses.
     pub must_sync: u32,
     /// Reserved; always zero.
     pub reserved: u32,

@@ -5,7 +5,7 @@
 #include <signal.h>
 
 /* Opens the on-disk storage, as an application with a single group does. */
-static raftcore_storage *open_storage(void)
+static raftcore_storage *open_storage(const char *folder)
 {
     const uint64_t voters[] = {1};
     raftcore_conf_state members = RAFTCORE_CONF_STATE_INIT;
@@ -13,18 +13,18 @@ static raftcore_storage *open_storage(void)
     raftcore_storage *storage;
     members.voters.items = voters;
     members.voters.count = 1;
-    OK(raftcore_storage_open(path_to("one/group"), &options, &members, &storage, &error));
+    OK(raftcore_storage_open(path_to(folder), &options, &members, &storage, &error));
     return storage;
 }
 
 /* Starts a single-member group on the existing storage. */
-static struct cluster start(void)
+static struct cluster start(const char *folder)
 {
     struct cluster cluster = {.count = 1, .members = {{.id = 1}}};
     struct member *only = &cluster.members[0];
     raftcore_config config = config_of(1);
     raftcore_snapshot *snapshot;
-    only->storage = open_storage();
+    only->storage = open_storage(folder);
     OK(raftcore_storage_snapshot(only->storage, &snapshot, &error));
     if (snapshot->data.len > 0) memcpy(only->text, snapshot->data.data, snapshot->data.len);
     config.applied = only->applied = snapshot->index;
@@ -36,13 +36,13 @@ static struct cluster start(void)
 
 static void applied_entries_survive_a_restart(void)
 {
-    struct cluster cluster = start();
+    struct cluster cluster = start("one/group");
     propose(&cluster, 1, "a");
     propose(&cluster, 1, "b");
     raftcore_node_state before = state_of(&cluster.members[0]);
     cluster_stop(&cluster);
 
-    cluster = start();
+    cluster = start("one/group");
     CHECK(strcmp(cluster.members[0].text, "ab") == 0);
     CHECK_EQ(state_of(&cluster.members[0]).term, before.term + 1);
     propose(&cluster, 1, "c");
@@ -62,7 +62,7 @@ static void applied_entries_survive_a_restart(void)
     CHECK_EQ(made->index + 1, only->applied);
     raftcore_snapshot_destroy(made);
     cluster_stop(&cluster);
-    cluster = start();
+    cluster = start("one/group");
     CHECK(strcmp(cluster.members[0].text, "abcd") == 0);
     cluster_stop(&cluster);
 }
@@ -77,7 +77,7 @@ static void confirmed_entries_survive_a_kill(void)
     pid_t child = fork();
     CHECK(child >= 0);
     if (child == 0) {
-        struct cluster cluster = start();
+        struct cluster cluster = start("one/group");
         for (char next = 'a';; next = next == 'z' ? 'a' : (char)(next + 1)) {
             const char text[] = {next, '\0'};
             propose(&cluster, 1, text);
@@ -89,9 +89,42 @@ static void confirmed_entries_survive_a_kill(void)
     CHECK(kill(child, SIGKILL) == 0 && waitpid(child, NULL, 0) == child);
     close(reports[0]);
 
-    struct cluster cluster = start();
+    struct cluster cluster = start("one/group");
     CHECK(strncmp(cluster.members[0].text, "abcd", 4) == 0);
     CHECK(strncmp(cluster.members[0].text + 4, confirmed, 100) == 0);
+    cluster_stop(&cluster);
+}
+
+static void change_member_2(struct cluster *cluster, raftcore_conf_change_kind kind)
+{
+    raftcore_conf_change_step step = {.node = 2, .kind = kind};
+    raftcore_conf_change change = {.struct_size = sizeof change, .steps = &step, .step_count = 1};
+    raftcore_proposed proposed = {.struct_size = sizeof proposed};
+    OK(raftcore_node_propose_conf_change(member(cluster, 1)->node, &change, &proposed, &error));
+    settle(cluster);
+    tick_all(cluster, 2);
+}
+
+/* A child process adds a voter, removes it, and is killed. Member 1 must then be elected alone. */
+static void an_applied_removal_survives_a_kill(void)
+{
+    int status;
+    pid_t child = fork();
+    CHECK(child >= 0);
+    if (child == 0) {
+        struct cluster cluster = start("removal");
+        cluster_add(&cluster, 2);
+        change_member_2(&cluster, RAFTCORE_CONF_CHANGE_ADD_VOTER);
+        CHECK_EQ(member(&cluster, 1)->conf_state->voters.count, 2);
+        change_member_2(&cluster, RAFTCORE_CONF_CHANGE_REMOVE);
+        CHECK_EQ(member(&cluster, 1)->conf_state->voters.count, 1);
+        raise(SIGKILL);
+    }
+    CHECK(waitpid(child, &status, 0) == child);
+    CHECK(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
+
+    struct cluster cluster = start("removal");
+    CHECK_EQ(member(&cluster, 1)->conf_state->voters.count, 1);
     cluster_stop(&cluster);
 }
 #endif
@@ -185,7 +218,7 @@ static void limit_files(rlim_t bytes)
 static void a_full_disk_loses_nothing(void)
 {
     static char large[100000];
-    struct cluster cluster = start();
+    struct cluster cluster = start("one/group");
     struct member *only = &cluster.members[0];
     const raftcore_ready *ready;
     uint64_t last;
@@ -209,7 +242,7 @@ static void a_full_disk_loses_nothing(void)
         limit_files(0);
     }
     cluster_stop(&cluster);
-    raftcore_storage *storage = open_storage();
+    raftcore_storage *storage = open_storage("one/group");
     uint64_t found;
     OK(raftcore_storage_last_index(storage, &found, &error));
     CHECK_EQ(found, last);
@@ -257,6 +290,7 @@ int main(void)
     many_groups_share_a_sync();
 #ifndef _WIN32
     confirmed_entries_survive_a_kill();
+    an_applied_removal_survives_a_kill();
     a_full_disk_loses_nothing();
     a_disk_that_fills_up_is_reported();
 #endif

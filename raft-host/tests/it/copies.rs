@@ -67,7 +67,11 @@ fn a_host_on_outdated_data_is_refused_even_after_restarting_many_times_alone() {
     cluster.hosts.clear();
     cluster.wipe(2);
     copy(&backup, &cluster.path(2));
-    (0..8).for_each(|_| cluster.restart(2));
+    // Each start applies the founders' membership changes again, and syncs for them.
+    for _ in 0..100 {
+        cluster.restart(2);
+        wait_for("the replay of the log", || cluster.group(2).status().applied > 0);
+    }
     cluster.start(3);
     let reason = cluster.wait_for_stop(2);
     assert!(reason.contains("older copy"), "{reason}");

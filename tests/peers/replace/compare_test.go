@@ -57,7 +57,8 @@ func buildTraces(t *testing.T, version string) project {
 // outputs differ. It returns the number of lines compared.
 func (p project) compare(calls string, seed int) int {
 	args := []string{"-test.run=^Test" + calls + "$", fmt.Sprint("-seed=", seed)}
-	want := strings.Split(p.run(p.path("upstream"), append(args, "-hold-votes")...), "\n")
+	adapted := append(args, "-hold-votes", "-sync-changes")
+	want := strings.Split(p.run(p.path("upstream"), adapted...), "\n")
 	// Ignore the exit code: after a crash, the output shows where it happened.
 	out, _ := p.command(p.path("raftcore"), args...).CombinedOutput()
 	got := strings.Split(string(out), "\n")

@@ -5,8 +5,8 @@ use std::ops::{Deref, DerefMut};
 
 use raftcore::{
     BadConfChange, Body, ConfState, Config, Entries, Entry, HardState, Index, LocalResponse,
-    MemoryStorage, Message, Node, ReadState, Ready, Reply, RoleKind, Snapshot, StorageAppend,
-    StorageApply, Term, wire,
+    MemoryStorage, Message, Node, ReadState, Ready, Reply, RoleKind, Snapshot, Storage,
+    StorageAppend, StorageApply, Term, wire,
 };
 
 use super::builders::{id, pre_vote_response, vote_response, voters};
@@ -32,6 +32,11 @@ pub(crate) struct Member {
     /// If set, the simulated append and apply threads do their work only when the test calls
     /// [`run_append`](Self::run_append) or [`run_apply`](Self::run_apply).
     pub(crate) manual: bool,
+    /// Whether the application decides by itself when to sync, as etcd does: for entries, a
+    /// snapshot, a new term or a new vote.
+    pub(crate) ignores_must_sync: bool,
+    /// The hard state at the last sync.
+    synced: HardState,
     pub(crate) appends: VecDeque<StorageAppend>,
     pub(crate) applies: VecDeque<StorageApply>,
 }
@@ -92,6 +97,7 @@ impl Member {
     pub(crate) fn on(id: u64, storage: MemoryStorage, change: impl FnOnce(&mut Config)) -> Self {
         let mut config = plain_config(id);
         change(&mut config);
+        let (synced, _) = storage.initial_state().expect("a hard state");
         let node = Node::new(&config, FaultyStorage::new(storage)).expect("a good configuration");
         Self {
             node,
@@ -103,6 +109,8 @@ impl Member {
             veto: false,
             decodes: false,
             manual: false,
+            ignores_must_sync: false,
+            synced,
             appends: VecDeque::new(),
             applies: VecDeque::new(),
         }
@@ -114,6 +122,22 @@ impl Member {
         let storage = self.node.storage().inner.clone();
         let config = self.config.clone();
         *self = Self { decodes: self.decodes, ..Self::on(config.id, storage, |c| *c = config) };
+    }
+
+    /// Like [`restart`](Self::restart), but loses a hard state that was written without a sync.
+    pub(crate) fn kill_and_restart(&mut self) {
+        self.node.storage_mut().inner.set_hard_state(self.synced);
+        self.restart();
+    }
+
+    /// Called after a write. `has_log` says whether it had entries or a snapshot.
+    fn sync_if_needed(&mut self, must_sync: bool, has_log: bool) {
+        let (stored, _) = self.node.storage().inner.initial_state().expect("a hard state");
+        let has_vote = (stored.term, stored.vote) != (self.synced.term, self.synced.vote);
+        let syncs = if self.ignores_must_sync { has_log || has_vote } else { must_sync };
+        if syncs {
+            self.synced = stored;
+        }
     }
 
     /// Handles all Readies, and returns the messages in the order in which they are sent.
@@ -143,6 +167,8 @@ impl Member {
             return sent;
         }
         self.node.storage_mut().inner.persist(&ready).expect("the storage accepts the Ready");
+        let has_log = !ready.entries.is_empty() || ready.snapshot.is_some();
+        self.sync_if_needed(ready.must_sync, has_log);
         sent.append(&mut ready.messages_after_sync);
         self.restored.extend(ready.snapshot.as_deref().cloned());
         self.apply(&ready.committed);
@@ -201,6 +227,7 @@ impl Member {
         if let Some(state) = work.hard_state {
             storage.set_hard_state(state);
         }
+        self.sync_if_needed(work.must_sync, !work.entries.is_empty() || work.snapshot.is_some());
         let (mut sent, mut local) = (Vec::new(), Vec::new());
         for reply in work.replies {
             match reply {

@@ -1,7 +1,9 @@
 //! Handles the Raft node's Ready: sends its messages immediately and writes its entries. Responses
 //! that depend on those entries are held back until the log is synced.
 
-use raftcore::{Body, Entry, Membership, Message, Ready, Reply, StorageError};
+use raftcore::{
+    Body, Entry, Membership, Message, Ready, Reply, Storage, StorageAppend, StorageError,
+};
 
 use super::Running;
 use crate::engine::buffers::move_all;
@@ -141,11 +143,8 @@ impl Running {
             self.calls.reads.on_confirmed(&state);
         }
         if let Some(apply) = ready.apply.take() {
-            // Sync the commit index once a configuration change is committed. Without the sync,
-            // this member could restart with the old configuration, whose members may no longer
-            // exist.
             if apply.entries.iter().any(Entry::is_conf_change) {
-                context.disk.request_sync();
+                self.sync_for_change(ready.append.as_mut(), context)?;
             }
             self.on_page_taken(&apply, context);
             self.to_apply.push(apply);
@@ -171,6 +170,28 @@ impl Running {
         // The replies to a storage write may be delivered only once the write is durable. If any
         // write still needs a sync, even one from an earlier Ready, the replies wait for that sync.
         if context.disk.needs_sync() { Ok(()) } else { self.on_synced(context) }
+    }
+
+    /// Syncs the commit index for a committed configuration change. Without the sync, this member
+    /// could restart with the old configuration, whose members may no longer exist.
+    ///
+    /// The Raft node asks for the same sync in `append`. That request is removed, because it would
+    /// raise the epoch, and every restart applies the log's changes again. An old copy of the
+    /// folder could then escape detection by restarting.
+    fn sync_for_change(
+        &self,
+        append: Option<&mut StorageAppend>,
+        context: &mut Context,
+    ) -> Result<(), Failure> {
+        context.disk.request_sync();
+        let Some(append) = append else { return Ok(()) };
+        let (stored, _) = self.storage.initial_state()?;
+        let state = append.hard_state.unwrap_or(stored);
+        append.hard_state = (state != stored).then_some(state);
+        append.must_sync = (state.term, state.vote) != (stored.term, stored.vote)
+            || !append.entries.is_empty()
+            || append.snapshot.is_some();
+        Ok(())
     }
 
     /// Requests a disk sync. Each sync normally raises a counter in the data folder, the epoch.

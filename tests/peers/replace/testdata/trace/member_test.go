@@ -18,6 +18,8 @@ type member struct {
 	storage *raft.MemoryStorage
 	applied uint64
 	members *pb.ConfState
+	// The latest hard state: from the storage at the start, then from the Readies.
+	hard hardState
 	// The Ready in progress: it is persisted, but its entries are not applied, its messages are not
 	// sent, and Advance has not been called.
 	outstanding *raft.Ready
@@ -38,6 +40,7 @@ func (m *member) start(peers []raft.Peer) {
 	snap := must(m.storage.Snapshot())
 	m.applied, m.members = number(snap, "Metadata", "Index"), membersOf(snap)
 	m.outstanding, m.appends, m.applies = nil, nil, nil
+	m.hard, _, _ = m.storage.InitialState()
 	config := m.group.config
 	config.ID, config.Applied = m.id, m.applied
 	config.Storage = pick[raft.Storage](m.group.r, m.storage, m.storage, ownStorage{m.storage})
@@ -72,6 +75,12 @@ func (m *member) ready() bool {
 	}
 	if m.group.config.AsyncStorageWrites {
 		rd.Messages = withVotesHeld(rd.Messages)
+	}
+	if !raft.IsEmptyHardState(rd.HardState) {
+		m.hard = rd.HardState
+	}
+	if *syncsChanges {
+		m.syncChange(&rd)
 	}
 	m.showReady(rd)
 	for _, state := range rd.ReadStates {
@@ -126,6 +135,31 @@ func withVotesHeld(messages []message) (result []message) {
 		result = append(result, sent)
 	}
 	return result
+}
+
+// syncChange makes a Ready with a committed membership change ask for a sync of the hard state.
+//
+// Differs: raftcore sets MustSync in such a Ready, and repeats an unchanged hard state. With
+// asynchronous storage writes, it does so in a MsgStorageAppend. Only the build with etcd's raft
+// gets the flag that adds these, so the comparison fails if raftcore omits one.
+func (m *member) syncChange(rd *raft.Ready) {
+	isChange := func(e entry) bool { return number(e, "Type") != uint64(pb.EntryNormal) }
+	if !slices.ContainsFunc(rd.CommittedEntries, isChange) {
+		return
+	}
+	rd.MustSync, rd.HardState = true, m.hard
+	if !m.group.config.AsyncStorageWrites {
+		return
+	}
+	messageTo := func(id uint64) int {
+		return slices.IndexFunc(rd.Messages, func(m message) bool { return number(m, "To") == id })
+	}
+	if messageTo(raft.LocalAppendThread) < 0 {
+		work := newMessage(pb.MsgStorageAppend, m.id, raft.LocalAppendThread, 0, 0)
+		rd.Messages = slices.Insert(rd.Messages, messageTo(raft.LocalApplyThread), work)
+	}
+	work := &rd.Messages[messageTo(raft.LocalAppendThread)]
+	(*work).Term, (*work).Vote, (*work).Commit = m.hard.Term, m.hard.Vote, m.hard.Commit
 }
 
 func (m *member) showReady(rd raft.Ready) {

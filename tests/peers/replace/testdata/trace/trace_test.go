@@ -23,10 +23,11 @@ import (
 )
 
 var (
-	seed       = flag.Uint64("seed", 1, "the seed from which the random calls are generated")
-	holdsVotes = flag.Bool("hold-votes", false, "delay vote requests: see withVotesHeld")
-	out        = bufio.NewWriter(os.Stdout)
-	quiet      = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
+	seed         = flag.Uint64("seed", 1, "the seed from which the random calls are generated")
+	holdsVotes   = flag.Bool("hold-votes", false, "delay vote requests: see withVotesHeld")
+	syncsChanges = flag.Bool("sync-changes", false, "sync membership changes: see syncChange")
+	out          = bufio.NewWriter(os.Stdout)
+	quiet        = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 )
 
 func TestMemoryStorage(t *testing.T) { trace(storageCalls) }

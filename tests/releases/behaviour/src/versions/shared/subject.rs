@@ -6,8 +6,8 @@ use std::sync::mpsc::{Receiver, channel};
 use bytes::Bytes;
 
 use super::library::{
-    AppliedConfChange, Error, LocalResponse, Node, Peer, Ready, Reply, SnapshotStatus,
-    StorageAppend, wire,
+    AppliedConfChange, Entry, Error, HardState, LocalResponse, Node, Peer, Ready, Reply,
+    SnapshotStatus, StorageAppend, wire,
 };
 use super::store::{self, Store};
 use super::values::{self, common, node_id, own, text};
@@ -24,6 +24,11 @@ struct Running<S: Store> {
     node: Node<S>,
     events: Receiver<String>,
     ready: Option<Ready>,
+    /// The latest hard state: the node's at its start, then that of the Readies.
+    hard_state: HardState,
+    /// Whether `ready` repeats that hard state for a membership change. It is not written again, so
+    /// that the nth `Persist` writes the same in every version.
+    is_repeated: bool,
     to_append: VecDeque<StorageAppend>,
     appended: VecDeque<LocalResponse>,
     applied: VecDeque<LocalResponse>,
@@ -48,8 +53,18 @@ impl<S: Store> Member<S> {
         node.set_observer(Some(Box::new(move |event| drop(sender.send(text(event))))));
         let [appended, applied] = Default::default();
         let (to_append, ready, last_response) = Default::default();
-        self.running =
-            Some(Running { node, events, ready, to_append, appended, applied, last_response });
+        let hard_state = node.hard_state();
+        self.running = Some(Running {
+            node,
+            events,
+            ready,
+            hard_state,
+            is_repeated: false,
+            to_append,
+            appended,
+            applied,
+            last_response,
+        });
         Ok(())
     }
 
@@ -149,7 +164,18 @@ impl<S: Store> Running<S> {
         answer.ready = Some(values::ready(&ready));
         answer.sent.extend(ready.messages.iter().map(|message| values::sent(message, false)));
         answer.sent.extend(ready.messages_after_sync.iter().map(|late| values::sent(late, true)));
-        self.to_append.extend(ready.append.clone());
+        // A failed `advance` returns the same Ready again.
+        if self.ready.as_ref().is_none_or(|last| last.number() != ready.number()) {
+            self.is_repeated = ready.hard_state == Some(self.hard_state)
+                && ready.committed.iter().any(Entry::is_conf_change);
+            self.hard_state = ready.hard_state.unwrap_or(self.hard_state);
+        }
+        let mut append = ready.append.clone();
+        if self.is_repeated {
+            append = append.filter(|work| !work.entries.is_empty() || !work.replies.is_empty());
+            append.iter_mut().for_each(|work| work.hard_state = None);
+        }
+        self.to_append.extend(append);
         self.applied.extend(ready.apply.as_ref().map(|work| work.reply.clone()));
         self.ready = Some(ready);
         "Ok(Some)".into()
@@ -158,8 +184,15 @@ impl<S: Store> Running<S> {
     fn persist(&mut self, answer: &mut Answer) -> String {
         let storage = self.node.storage_mut();
         let Some(work) = self.to_append.pop_front() else {
-            let ready = self.ready.as_ref().filter(|ready| ready.append.is_none());
-            return ready.map_or(NOTHING_TO_DO.into(), |ready| storage.write_ready(ready));
+            let Some(mut ready) = self.ready.clone() else { return NOTHING_TO_DO.into() };
+            if self.is_repeated {
+                ready.hard_state = None;
+                ready.append.take_if(|work| work.entries.is_empty() && work.replies.is_empty());
+            }
+            if ready.append.is_some() {
+                return NOTHING_TO_DO.into();
+            }
+            return storage.write_ready(&ready);
         };
         let result = storage.write_work(&work);
         for reply in work.replies {
