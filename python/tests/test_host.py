@@ -293,8 +293,10 @@ def test_invalid_options_raise_a_descriptive_error(cluster, tmp_path):
         raft.Host(tmp_path / "1", id=1, members={1: "127.0.0.1:0"})
     with pytest.raises(raft.UsageError, match="where to listen"):
         raft.Host(tmp_path / "other", id=2, members=address)
-    with pytest.raises(raft.UsageError, match="allow_unencrypted_network"):
+    with pytest.raises(raft.UsageError, match="only for `listen`"):
         raft.Host(tmp_path / "other", id=1, members={1: "0.0.0.0:0"})
+    with pytest.raises(raft.UsageError, match="allow_unencrypted_network"):
+        raft.Host(tmp_path / "other", id=1, members=address, listen="0.0.0.0:0")
     with pytest.raises(ValueError, match="negative"):
         raft.Host(tmp_path / "other", id=1, members={1: "127.0.0.1:0"}, timeout=-1)
 

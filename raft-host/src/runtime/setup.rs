@@ -101,6 +101,10 @@ fn resolve_listen(options: &Options) -> Result<(Vec<SocketAddr>, Option<String>)
     };
     let address = Address::parse(&complete).map_err(|cause| Error::misuse(about(&cause)))?;
     let resolved = lookup(&complete).map_err(|cause| Error::stopped(about(&cause)))?;
+    if !is_allowed && options.listen.is_none() {
+        // `check_network` would refuse this address too, but TLS does not make it reachable.
+        address.check_specified().map_err(|cause| Error::misuse(about(&cause)))?;
+    }
     let check = |found: &SocketAddr| check_network(found.ip(), is_allowed);
     check(&resolved[0]).map_err(|cause| Error::misuse(about(&cause)))?;
     let is_loopback_only = resolved.iter().all(|found| found.ip().to_canonical().is_loopback());

@@ -52,14 +52,20 @@ impl<'a> Address<'a> {
                 "peers cannot connect to port 0: give the port that the host listens on".into()
             );
         }
-        if address.is_unspecified() {
+        address.check_specified()?;
+        Ok(address)
+    }
+
+    /// Rejects `0.0.0.0` and `[::]`, to which no other host can connect.
+    pub(crate) fn check_specified(&self) -> Result<(), String> {
+        if self.is_unspecified() {
             return Err(format!(
                 "{} means all interfaces, which is only for `listen`: give the name or IP address \
                  at which other hosts reach this host",
-                address.host
+                self.host
             ));
         }
-        Ok(address)
+        Ok(())
     }
 
     pub(crate) fn ip(&self) -> Option<IpAddr> {

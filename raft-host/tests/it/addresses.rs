@@ -54,6 +54,43 @@ fn an_error_for_the_hosts_own_invalid_address_names_the_option() {
 }
 
 #[test]
+fn all_interfaces_as_the_hosts_own_address_gets_advice_about_listen_that_works() {
+    let mut cluster = Cluster::new(&[1, 2]);
+    let mut options = cluster.options(1);
+    options.listen = None;
+    let everywhere = cluster.addresses[&1].replace("127.0.0.1", "0.0.0.0");
+    for address in [&everywhere, "0.0.0.0:0", "[::]:7"] {
+        options.members.insert(1, address.to_owned());
+        let error = Host::open(cluster.path(1), &options).unwrap_err();
+        assert_explains(&error, &[address, "`members`", "only for `listen`", "give the name"]);
+        assert!(!error.reason.contains("TLS"), "{error}");
+    }
+    options.members.insert(1, cluster.addresses[&1].clone());
+    cluster.start_with(1, &options);
+    cluster.start(2);
+    cluster.group(1).propose("a").unwrap();
+
+    // A host that does listen on all interfaces is on a network, and only then hears of TLS.
+    cluster.stop(1);
+    options.listen = Some(everywhere);
+    let error = Host::open(cluster.path(1), &options).unwrap_err();
+    assert_explains(&error, &["in `listen`", "TLS", "allow_unencrypted_network"]);
+    options.allow_unencrypted_network = true;
+    cluster.start_with(1, &options);
+    assert_eq!(cluster.group(1).read(""), Ok(b"a".to_vec()));
+}
+
+#[test]
+fn all_interfaces_as_the_hosts_own_address_is_accepted_if_the_network_is_allowed() {
+    let mut cluster = Cluster::new(&[1]);
+    let mut options = cluster.options(1);
+    (options.listen, options.allow_unencrypted_network) = (None, true);
+    options.members.insert(1, "0.0.0.0:0".to_owned());
+    cluster.start_with(1, &options);
+    cluster.group(1).propose("a").unwrap();
+}
+
+#[test]
 fn listen_with_only_a_port_means_all_interfaces() {
     let mut cluster = Cluster::new(&[1, 2]);
     let mut options = cluster.options(1);
