@@ -110,6 +110,34 @@ func TestReplaceIsIdempotentAndUndoRestoresTheProject(t *testing.T) {
 	})
 }
 
+func TestAProjectWithAGoPluginIsReplaced(t *testing.T) {
+	p := newProgram(t, "v3.7.0")
+	// A plugin is a package main without a function main, so it cannot be linked as a program.
+	p.write("plugin/plugin.go", strings.Replace(mainGo, "func main", "func Elect", 1))
+	p.write("tests/only_test.go", "package tests\n")
+	p.replace()
+	p.expectToRunOn("raftcore")
+}
+
+func TestProgressGoesToStandardErrorBeforeEachSlowStep(t *testing.T) {
+	p := newProgram(t, "v3.7.0")
+	p.run("go", "mod", "vendor")
+	steps := p.path("steps.txt")
+	cmd := p.insteadOfCompiling("echo compiler >>'" + steps + "'").command(replacer)
+	file := must(os.OpenFile(steps, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o666))
+	defer file.Close()
+	cmd.Stderr = file
+	result := string(must(cmd.Output()))
+	expect(t, "the steps", `Compiling the replacement...
+compiler
+Resolving the project's dependencies...
+Vendoring...
+Compiling the project, which can take minutes...
+compiler
+`, p.read("steps.txt"))
+	expect(t, "the result comes first in "+result, true, strings.HasPrefix(result, upstream))
+}
+
 func TestUndoKeepsManualEditsToGoMod(t *testing.T) {
 	eachVersion(t, func(t *testing.T, p project) {
 		p.replace()

@@ -160,3 +160,25 @@ func TestAProjectThatFailsToBuildWithRaftcoreStaysUnchanged(t *testing.T) {
 		p.expectFiles(before)
 	}
 }
+
+func TestEachKindOfCompileErrorIsShownAndChangesNoFiles(t *testing.T) {
+	for want, text := range map[string]string{
+		"undefined: inMain":    "package main\n\nfunc main() { inMain() }\n",
+		"undefined: inLibrary": "package broken\n\nimport _ \"example.com/library/broken\"\n",
+		"none is not in std":   "package broken\n\nimport _ \"example.com/library/imports\"\n",
+		"undefined: tagged":    "//go:build extra\n\npackage broken\n\nvar _ = tagged\n",
+		"#error in C":          "package broken\n\n// #error in C\nimport \"C\"\n",
+	} {
+		p := newProgram(t, "v3.7.0").with("GOFLAGS=-buildvcs=false -tags=extra")
+		p.write("library/broken/broken.go", "package broken\n\nvar _ = inLibrary\n")
+		p.write("library/imports/imports.go", "package imports\n\nimport _ \"none\"\n")
+		p.write("broken/broken.go", text)
+		before := p.digests()
+		said, err := p.command(replacer).CombinedOutput()
+		expect(t, want+": it fails", true, err != nil)
+		expectText(t, want, string(said))
+		expect(t, "it lists a correct package", false,
+			strings.Contains(string(said), "example.com/program\n"))
+		p.expectFiles(before)
+	}
+}

@@ -139,10 +139,11 @@ func (p project) replace(args ...string) string {
 	return p.run(replacer, args...)
 }
 
-// insteadOfCompiling makes raftcore-replace run a shell command where it would run `go build`.
+// insteadOfCompiling makes raftcore-replace run a shell command where it would compile.
 func (p project) insteadOfCompiling(command string) project {
 	folder := p.t.TempDir()
-	text := fmt.Sprintf("#!/bin/sh\nif [ \"$1\" = build ]; then %s; else exec '%s' \"$@\"; fi\n",
+	text := fmt.Sprintf(`#!/bin/sh
+if [ "$1" = build ] || [ "$2" = -export ]; then %s; else exec '%s' "$@"; fi`,
 		command, must(exec.LookPath("go")))
 	check(p.t, os.WriteFile(filepath.Join(folder, "go"), []byte(text), 0o777))
 	return p.with("PATH=" + folder + ":" + os.Getenv("PATH"))

@@ -50,6 +50,10 @@ func main() {
 	}
 }
 
+// announce names a slow step. It writes to standard error, because scripts read the result from
+// standard output.
+func announce(step string) { fmt.Fprintln(os.Stderr, step+"...") }
+
 // run installs or undoes the replacement of etcd's raft. If that step fails, run leaves the project
 // unchanged. If it succeeds, run deletes the previous replacement module, unless the project still
 // uses that module.

@@ -155,6 +155,7 @@ func (p *project) use(r *record) error {
 	if err := p.run(p.kind, "edit", line); err != nil {
 		return err
 	}
+	announce("Compiling the replacement")
 	if err := p.run("build", p.modFlag, upstreamPath); err != nil {
 		return err
 	}
@@ -162,7 +163,7 @@ func (p *project) use(r *record) error {
 		return err
 	}
 	return p.vendor(func() error {
-		if err := p.build(); err != nil {
+		if err := p.compile(); err != nil {
 			return err
 		}
 		if r.After, err = p.digest(); err != nil {
@@ -172,10 +173,12 @@ func (p *project) use(r *record) error {
 	})
 }
 
-// build compiles all packages of the project as the user's own builds would, and discards the
-// result.
-func (p *project) build() error {
-	if err := p.run("build", "-buildvcs=false", "-o", os.DevNull, "work"); err != nil {
+// compile compiles all packages of the project, without their tests. Unlike `go build`, it links
+// nothing: linking is slow, and fails for a Go plugin, which has no function main.
+func (p *project) compile() error {
+	announce("Compiling the project, which can take minutes")
+	// The empty template keeps the list of packages out of the error message.
+	if err := p.run("list", "-export", "-buildvcs=false", `-f={{""}}`, "work"); err != nil {
 		return fmt.Errorf("the project does not build with the replacement, so it stays as it "+
 			"was: correct these errors, and run the command again\n%w", err)
 	}
@@ -187,6 +190,7 @@ func (p *project) resolve() error {
 	if p.kind == "work" {
 		return nil
 	}
+	announce("Resolving the project's dependencies")
 	// List all of the project's packages, because the replacement module may raise the version of
 	// protobuf, which other packages also import.
 	return p.run("list", p.modFlag, "-e", "-deps", "-test", "./...")

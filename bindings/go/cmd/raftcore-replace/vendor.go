@@ -23,6 +23,7 @@ func (p *project) vendor(check func() error) error {
 	if !p.isVendored() {
 		return check()
 	}
+	announce("Vendoring")
 	// Go ignores a folder whose name begins with a dot.
 	scratch, err := os.MkdirTemp(p.root, ".raftcore-replace-")
 	if err != nil {
