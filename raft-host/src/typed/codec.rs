@@ -7,13 +7,18 @@ use rmp_serde::{Deserializer, Serializer};
 use serde::Serialize;
 use serde::de::{Deserialize, DeserializeOwned, IgnoredAny};
 
-use super::nulls;
+use super::nulls::{self, Survey};
+use crate::engine::guarded;
 use crate::types::error::Error;
+use crate::types::read_back;
 
 /// The maximum nesting depth of a command. Decoding is recursive, so without a limit a command
 /// could fit the caller's stack but overflow the stack of a host thread. That would crash every
 /// member, and crash it again at every restart.
 const MAX_COMMAND_DEPTH: usize = 128;
+
+/// The largest snapshot that is read back. That needs memory for its bytes and for a second state.
+const MAX_READ_BACK_BYTES: usize = 16 << 20;
 
 /// MessagePack never uses this byte. It marks a result that could not be encoded.
 const NOT_ENCODED: u8 = 0xc1;
@@ -141,22 +146,36 @@ fn check_depth(bytes: &[u8]) -> Result<(), String> {
 }
 
 /// Serialises a state machine's state. Fails if restoring the output would turn a `Some(None)` or
-/// `Some(())` in the state into `None`.
+/// `Some(())` in the state into `None`. A snapshot that the host will store is also read back,
+/// unless it is large or deep.
 pub(super) fn write_state<T: Serialize + DeserializeOwned>(
     state: &T,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let count = nulls::count(state);
-    if count == 0 {
+    let Survey { nulls: count, len } = nulls::survey(state);
+    let reads_back = read_back::is_wanted() && len <= MAX_READ_BACK_BYTES;
+    if count == 0 && !reads_back {
         return write_unchecked(state, out);
     }
-    let mut bytes = Vec::new();
+    let mut bytes = Vec::with_capacity(len);
     write_unchecked(state, &mut bytes)?;
-    if nulls::count(&read_state::<T>(&mut &bytes[..])?) < count {
+    if count == 0 {
+        read_back::check(|| check_readable::<T>(&bytes));
+    } else if nulls::count(&read_state::<T>(&mut &bytes[..])?) < count {
         let text = format!("the state cannot be written: {}", nulls::describe(state));
         return Err(io::Error::new(io::ErrorKind::InvalidData, text));
     }
     out.write_all(&bytes)
+}
+
+/// Decodes a snapshot as `restore` does. A deep state is skipped, because decoding needs more stack
+/// than encoding, and an overflow would crash every member.
+fn check_readable<T: DeserializeOwned>(mut bytes: &[u8]) -> io::Result<()> {
+    if check_depth(bytes).is_err() {
+        return Ok(());
+    }
+    guarded(|| read_state::<T>(&mut bytes).map(drop))
+        .unwrap_or_else(|panic| Err(io::Error::other(format!("the state cannot be read: {panic}"))))
 }
 
 fn write_unchecked(state: &impl Serialize, out: &mut dyn Write) -> io::Result<()> {

@@ -113,6 +113,10 @@ pub trait StateMachine: Snapshot + Send + 'static {
 /// Saves and restores the whole state. This trait is implemented automatically for every type that
 /// derives `Serialize` and `Deserialize`. Implement it yourself for a state that serde cannot
 /// encode, such as a database.
+///
+/// The automatic implementation decodes a snapshot before the host stores it, and drops that copy.
+/// If decoding fails, the snapshot fails and the log stays. A state of over 16 MiB, or one that is
+/// nested more than 128 levels deep, is stored without this check.
 pub trait Snapshot {
     /// Writes the whole state as a snapshot. See [`crate::StateMachine::save`].
     ///

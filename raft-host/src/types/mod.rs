@@ -11,6 +11,7 @@ pub(crate) mod json;
 pub(crate) mod metrics;
 pub(crate) mod options;
 pub mod paths;
+pub(crate) mod read_back;
 pub(crate) mod state_machine;
 pub(crate) mod status;
 pub(crate) mod stderr;

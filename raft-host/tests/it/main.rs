@@ -67,5 +67,7 @@ mod tls;
 mod traces;
 #[cfg(feature = "serde")]
 mod typed;
+#[cfg(feature = "serde")]
+mod typed_snapshots;
 mod verifying;
 mod versions;

@@ -16,6 +16,7 @@ use raftcore_log::{GroupStorage, SnapshotReader};
 
 use super::failure::{Failure, guarded};
 use super::formats::Version;
+use crate::types::read_back;
 use crate::types::state_machine::{Frozen, RAN_DEFAULT, StateMachine};
 use apply::Application;
 use digest::{Digested, Order};
@@ -129,7 +130,7 @@ impl Save {
     ) -> Saved {
         let mut writer = self.storage.write_snapshot(self.position, self.conf_state)?;
         writer.write_all(&self.header)?;
-        let written = guarded(|| write_state(&mut writer));
+        let written = guarded(|| read_back::checked(|| write_state(&mut writer))?);
         // Report a disk error in preference to the application's error, which would only be a
         // consequence of the disk error.
         writer.flush()?;

@@ -1,0 +1,287 @@
+//! Tests that the host stores no typed snapshot that it cannot read, and of the guide's advice for
+//! one that is stored already.
+
+use std::collections::BTreeMap;
+use std::io::{self, Read, Write};
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use raftcore_host::testing::{Setup, Simulation};
+use raftcore_host::typed::{ApplyError, Group, Snapshot, StateMachine};
+use raftcore_host::{At, ErrorKind, Frozen};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use crate::support::Cluster;
+
+trait Value: Clone + Serialize + DeserializeOwned + Send + 'static {}
+
+impl<T: Clone + Serialize + DeserializeOwned + Send + 'static> Value for T {}
+
+const DIRECT: u8 = 0;
+const FROZEN: u8 = 1;
+const ENCODED_IN_FREEZE: u8 = 2;
+
+/// Holds a value from its start, and counts commands. `HOW` says how it makes a snapshot.
+#[derive(Clone, Serialize, Deserialize)]
+struct Holder<T, const HOW: u8 = DIRECT> {
+    value: T,
+    commands: u64,
+}
+
+impl<T: Value, const HOW: u8> StateMachine for Holder<T, HOW> {
+    type Command = ();
+    type Output = ();
+    type Rejection = ();
+
+    fn apply(&mut self, (): (), _: At) -> Result<(), ApplyError<()>> {
+        self.commands += 1;
+        Ok(())
+    }
+
+    fn freeze(&self) -> Option<Frozen> {
+        match HOW {
+            DIRECT => None,
+            FROZEN => {
+                let copy = self.clone();
+                Some(Box::new(move |out| copy.save(out)))
+            }
+            _ => {
+                let mut bytes = Vec::new();
+                self.save(&mut bytes).unwrap();
+                Some(Box::new(move |out| out.write_all(&bytes)))
+            }
+        }
+    }
+
+    fn freeze_digest(&self) -> Option<Frozen> {
+        self.freeze()
+    }
+}
+
+fn open<T: Value, const HOW: u8>(cluster: &Cluster, host: u64, value: T) -> Group<Holder<T, HOW>> {
+    cluster.host(host).typed_group(2, Holder { value, commands: 0 }).unwrap()
+}
+
+/// Asks a new group that holds `value` for a snapshot.
+fn snapshot(value: impl Value) -> Result<(), String> {
+    let cluster = Cluster::founded(&[1]);
+    let group = open::<_, DIRECT>(&cluster, 1, value);
+    group.propose(&()).unwrap();
+    group.snapshot().map(drop).map_err(|error| error.reason)
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(tag = "state")]
+enum Tagged {
+    Up { address: SocketAddr },
+}
+
+#[derive(Clone, Default, Serialize, Deserialize)]
+struct Skipping {
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    tags: Vec<String>,
+}
+
+fn tagged() -> BTreeMap<String, Tagged> {
+    [("web".to_owned(), Tagged::Up { address: "127.0.0.1:80".parse().unwrap() })].into()
+}
+
+fn assert_refused<T: Value, const HOW: u8>(value: T, expected: &str) {
+    let mut cluster = Cluster::founded(&[1]);
+    let group = open::<T, HOW>(&cluster, 1, value.clone());
+    group.propose(&()).unwrap();
+    for error in [group.snapshot().unwrap_err(), group.backup(&mut Vec::new()).unwrap_err()] {
+        assert_eq!(error.kind, ErrorKind::NotAccepted);
+        assert!(error.reason.contains(expected), "{error}");
+    }
+    cluster.wait_for_event(expected);
+    group.propose(&()).unwrap();
+    cluster.restart(1);
+    assert_eq!(open::<T, HOW>(&cluster, 1, value).read(|holder| holder.commands), Ok(2));
+}
+
+#[test]
+fn an_unreadable_snapshot_fails_with_its_path_and_the_log_stays() {
+    assert_refused::<_, DIRECT>(tagged(), "cannot be read: value.web: invalid type");
+    assert_refused::<_, DIRECT>(Skipping::default(), "value: missing field `tags`");
+}
+
+#[test]
+fn an_unreadable_frozen_snapshot_fails_too() {
+    assert_refused::<_, FROZEN>(tagged(), "value.web: invalid type");
+    assert_refused::<_, ENCODED_IN_FREEZE>(tagged(), "value.web: invalid type");
+}
+
+fn panic_instead<'a, D: Deserializer<'a>>(_: D) -> Result<u8, D::Error> {
+    panic!("on purpose")
+}
+
+#[test]
+fn a_panic_in_decoding_fails_only_the_snapshot() {
+    #[derive(Clone, Serialize, Deserialize)]
+    struct Panicking(#[serde(deserialize_with = "panic_instead")] u8);
+    assert_refused::<_, ENCODED_IN_FREEZE>(Panicking(0), "on purpose");
+}
+
+#[test]
+fn an_unreadable_state_has_a_digest_after_a_failed_snapshot() {
+    let cluster = Cluster::founded(&[1, 2, 3]);
+    let one = open::<_, DIRECT>(&cluster, 1, tagged());
+    open::<_, FROZEN>(&cluster, 2, tagged());
+    open::<_, ENCODED_IN_FREEZE>(&cluster, 3, tagged());
+    one.propose(&()).unwrap();
+    one.snapshot().unwrap_err();
+    let verification = one.verify().unwrap();
+    assert_eq!((verification.differing, verification.silent), (vec![], vec![]));
+    one.read(|holder| holder.save(&mut Vec::new())).unwrap().unwrap();
+}
+
+#[test]
+fn the_test_kit_compares_an_unreadable_state_and_reports_its_snapshot() {
+    let make = |_| Holder::<_, FROZEN> { value: tagged(), commands: 0 };
+    let mut simulation = Simulation::typed(&Setup::new(1), make).unwrap();
+    for _ in 0..10 {
+        simulation.group(1).unwrap().propose(&()).unwrap();
+    }
+    let report = simulation.check().unwrap_err().reason;
+    assert!(report.contains("no snapshot was made") && report.contains("value.web"), "{report}");
+}
+
+#[test]
+fn a_snapshot_is_read_back_up_to_16_mib() {
+    let padded = |len| (Skipping::default(), "x".repeat(len));
+    let mut bytes = Vec::new();
+    Holder::<_> { value: padded(1 << 20), commands: 1 }.save(&mut bytes).unwrap();
+    let fitting = (17 << 20) - bytes.len();
+    assert!(snapshot(padded(fitting)).is_err());
+    assert_eq!(snapshot(padded(fitting + 1)), Ok(()));
+}
+
+#[test]
+fn a_snapshot_is_read_back_up_to_128_levels() {
+    #[derive(Clone, Serialize, Deserialize)]
+    enum Nested {
+        End(Skipping),
+        More(Box<Self>),
+    }
+    // `Holder`, `End` and `Skipping` are three levels.
+    let end = || Nested::End(Skipping::default());
+    let nested = |levels| (3..levels).fold(end(), |inner, _| Nested::More(Box::new(inner)));
+    assert!(snapshot(nested(128)).is_err());
+    assert_eq!(snapshot(nested(129)), Ok(()));
+}
+
+#[test]
+fn some_none_fails_a_snapshot_of_any_size() {
+    for len in [0, 17 << 20] {
+        let reason = snapshot(("x".repeat(len), Some(None::<u8>))).unwrap_err();
+        assert!(reason.contains("value[1]: `Some(None)`"), "{reason}");
+    }
+}
+
+#[test]
+fn reading_back_adds_no_call_of_serialize() {
+    static CALLS: AtomicUsize = AtomicUsize::new(0);
+    fn count<S: Serializer>(text: &str, to: S) -> Result<S::Ok, S::Error> {
+        CALLS.fetch_add(1, Ordering::Relaxed);
+        to.serialize_str(text)
+    }
+    #[derive(Clone, Serialize, Deserialize)]
+    struct Counted(#[serde(serialize_with = "count")] String);
+    for len in [0, 17 << 20] {
+        snapshot(Counted("x".repeat(len))).unwrap();
+        // One call looks for `Some(None)`, and one encodes.
+        assert_eq!(CALLS.swap(0, Ordering::Relaxed), 2);
+    }
+}
+
+/// Stores the bytes as they are, as a release without the check did.
+struct Unchecked(Vec<u8>);
+
+impl Snapshot for Unchecked {
+    fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        out.write_all(&self.0)
+    }
+
+    fn restore(&mut self, _: &mut dyn Read) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl StateMachine for Unchecked {
+    type Command = ();
+    type Output = ();
+    type Rejection = ();
+
+    fn apply(&mut self, (): (), _: At) -> Result<(), ApplyError<()>> {
+        Ok(())
+    }
+}
+
+// ANCHOR: repaired
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(tag = "state")]
+enum Instance {
+    Up {
+        #[serde(deserialize_with = "stored_address")]
+        address: SocketAddr,
+    },
+}
+
+fn stored_address<'a, D: Deserializer<'a>>(from: D) -> Result<SocketAddr, D::Error> {
+    #[derive(Deserialize)]
+    enum Stored {
+        V4([u8; 4], u16),
+        V6([u8; 16], u16),
+    }
+    Ok(match Stored::deserialize(from)? {
+        Stored::V4(ip, port) => (ip, port).into(),
+        Stored::V6(ip, port) => (ip, port).into(),
+    })
+}
+// ANCHOR_END: repaired
+
+/// Stores a snapshot of `old`, which `Old` cannot read, and returns what `New` makes of it.
+fn repaired<Old: Value, New: Value>(old: Vec<Old>) -> Vec<New> {
+    let mut cluster = Cluster::founded(&[1]);
+    let mut bytes = Vec::new();
+    Holder::<_> { value: old, commands: 1 }.save(&mut bytes).unwrap();
+    let unchecked = cluster.host(1).typed_group(2, Unchecked(bytes)).unwrap();
+    unchecked.propose(&()).unwrap();
+    unchecked.snapshot().unwrap();
+
+    cluster.restart(1);
+    let old = Holder::<Vec<Old>> { value: Vec::new(), commands: 0 };
+    let error = cluster.host(1).typed_group(2, old).unwrap_err();
+    assert!(error.reason.contains("the state cannot be read: value[0]"), "{error}");
+
+    cluster.restart(1);
+    let new = open::<Vec<New>, DIRECT>(&cluster, 1, Vec::new());
+    new.propose(&()).unwrap();
+    new.snapshot().unwrap();
+    cluster.restart(1);
+    let holder = open::<Vec<New>, DIRECT>(&cluster, 1, Vec::new()).read(Holder::clone).unwrap();
+    assert_eq!(holder.commands, 2);
+    holder.value
+}
+
+#[test]
+fn the_guides_function_reads_stored_addresses_in_a_tagged_enum() {
+    let addresses = ["127.0.0.1:80", "[2001:db8::1]:443"].map(|text| text.parse().unwrap());
+    let new = repaired(addresses.map(|address| Tagged::Up { address }).into());
+    let read: Vec<_> = new.into_iter().map(|Instance::Up { address }| address).collect();
+    assert_eq!(read, addresses);
+}
+
+#[test]
+fn a_default_reads_a_stored_snapshot_that_skips_the_field() {
+    #[derive(Clone, Serialize, Deserialize)]
+    struct WithDefault {
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        tags: Vec<String>,
+    }
+    let tags = [Vec::new(), vec!["web".to_owned()]];
+    let new = repaired(tags.clone().map(|tags| Skipping { tags }).into());
+    assert_eq!(new.into_iter().map(|WithDefault { tags }| tags).collect::<Vec<_>>(), tags);
+}
