@@ -43,6 +43,9 @@
 //! With the feature `serde`, the module `typed` lets the application use its own types for
 //! commands, results and the state. The feature `tracing` adds `Options::trace_events`.
 //!
+//! Blocking calls also have a form that returns a future, such as [`Group::propose_async`]. These
+//! futures work with tokio and any other executor. The host itself runs on its own threads.
+//!
 //! # Results and errors
 //!
 //! A successful result means that the command is durable on a quorum and applied on this member. An

@@ -16,7 +16,9 @@ use crate::types::lock;
 ///
 /// Dropping a `Pending` cancels a call that only reads or waits, so that the call stops counting
 /// against the limits on pending calls. Calls with side effects continue, and the function passed
-/// to a linearizable `read_fn` still runs.
+/// to a linearizable `read_fn` still runs. A host or group that the call opens is closed again.
+/// To start a command and ignore its result, write `drop(group.propose_async(command))`.
+#[must_use = "the call has started, but only `.await` or `wait` tells whether it succeeds"]
 pub struct Pending<T = Vec<u8>> {
     shared: Arc<Shared<T>>,
     cancel_guard: CancelGuard,

@@ -52,6 +52,7 @@ impl<R: fmt::Debug> fmt::Display for Error<R> {
 impl<R: fmt::Debug> std::error::Error for Error<R> {}
 
 /// The future result of a typed command. Block on it with `wait`, or use `.await` in async code.
+#[must_use = "the command may not be committed yet: use `.await` or `wait`, or `drop` to ignore it"]
 pub struct Proposal<S> {
     pending: crate::Pending,
     machine: PhantomData<fn() -> S>,
@@ -90,6 +91,7 @@ impl<S> fmt::Debug for Proposal<S> {
 /// The pending result of a read. Call [`wait`](Self::wait) to block until it arrives, or use
 /// `.await` in async code.
 #[derive(Debug)]
+#[must_use = "the read may not have run yet: use `.await` or `wait`"]
 pub struct Reading<T>(pub(super) crate::Pending<crate::Answer<T>>);
 
 impl<T: Send + 'static> Reading<T> {

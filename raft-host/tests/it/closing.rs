@@ -105,7 +105,11 @@ fn closing_reports_a_state_machine_that_hangs_applying_a_command_or_saving_a_sna
             scope.spawn(move || {
                 let (cluster, gate) = (Cluster::new(&[1]), Arc::<Gate>::default());
                 let host = open(&cluster);
-                host.group(1, Box::new(Gated(Arc::clone(&gate)))).unwrap().propose_async(command);
+                drop(
+                    host.group(1, Box::new(Gated(Arc::clone(&gate))))
+                        .unwrap()
+                        .propose_async(command),
+                );
                 close_reports(blocker, &cluster, &host, &gate);
             });
         }

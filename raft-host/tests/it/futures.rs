@@ -19,7 +19,7 @@ impl Wake for Signal {
 }
 
 /// Polls a future whenever it is woken, until it is ready or `is_enough` returns true.
-fn poll_until<F: Future>(
+pub(crate) fn poll_until<F: Future>(
     mut future: Pin<&mut F>,
     is_enough: impl Fn() -> bool,
 ) -> Option<F::Output> {
@@ -36,7 +36,7 @@ fn poll_until<F: Future>(
 
 /// Runs a future to completion. The `Send + 'static` bounds check that a multi-threaded executor
 /// could spawn the future.
-fn finish<F: Future + Send + 'static>(future: F) -> F::Output {
+pub(crate) fn finish<F: Future + Send + 'static>(future: F) -> F::Output {
     poll_until(pin!(future), || false).unwrap()
 }
 

@@ -68,6 +68,8 @@ mod traces;
 #[cfg(feature = "serde")]
 mod typed;
 #[cfg(feature = "serde")]
+mod typed_futures;
+#[cfg(feature = "serde")]
 mod typed_snapshots;
 mod verifying;
 mod versions;
