@@ -179,11 +179,20 @@ fn check_readable<T: DeserializeOwned>(mut bytes: &[u8]) -> io::Result<()> {
 }
 
 fn write_unchecked(state: &impl Serialize, out: &mut dyn Write) -> io::Result<()> {
+    const FAILURE: &str = "the state cannot be written";
     let mut out = BufWriter::new(out);
-    let mut serializer = Serializer::new(&mut out).with_struct_map();
-    serde_path_to_error::serialize(state, &mut serializer)
-        .map_err(|error| invalid("the state cannot be written", &error))?;
-    out.flush()
+    match rmp_serde::encode::write_named(&mut out, state) {
+        Ok(()) => out.flush(),
+        Err(error @ rmp_serde::encode::Error::InvalidValueWrite(_)) => {
+            Err(invalid(FAILURE, &error))
+        }
+        // Tracking the path is slow, so only a state that has failed is encoded with it.
+        Err(first) => {
+            let mut serializer = Serializer::new(io::sink()).with_struct_map();
+            let second = serde_path_to_error::serialize(state, &mut serializer).err();
+            Err(second.map_or_else(|| invalid(FAILURE, &first), |error| invalid(FAILURE, &error)))
+        }
+    }
 }
 
 pub(super) fn read_state<T: DeserializeOwned>(from: &mut dyn Read) -> io::Result<T> {

@@ -196,6 +196,15 @@ fn reading_back_adds_no_call_of_serialize() {
     }
 }
 
+#[test]
+fn a_failure_to_encode_names_the_field_or_the_writers_error() {
+    let before_1970 = std::time::UNIX_EPOCH - std::time::Duration::from_secs(1);
+    let reason = snapshot(vec![before_1970]).unwrap_err();
+    assert!(reason.contains("cannot be written: value[0]: SystemTime"), "{reason}");
+    let error = "x".repeat(1 << 20).save(&mut &mut [0; 8][..]).unwrap_err();
+    assert!(error.to_string().contains("failed to write whole buffer"), "{error}");
+}
+
 /// Stores the bytes as they are, as a release without the check did.
 struct Unchecked(Vec<u8>);
 
