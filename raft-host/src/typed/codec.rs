@@ -7,7 +7,7 @@ use rmp_serde::{Deserializer, Serializer};
 use serde::Serialize;
 use serde::de::{Deserialize, DeserializeOwned, IgnoredAny};
 
-use super::nulls::{self, Survey};
+use super::nulls;
 use crate::engine::guarded;
 use crate::types::error::Error;
 use crate::types::read_back;
@@ -41,8 +41,7 @@ pub(super) fn encode_command<T: Serialize + DeserializeOwned>(
 /// Decodes a committed command, which another version of the application may have encoded.
 pub(super) fn decode_command<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     let command = decode(bytes)?;
-    let mut len = Length(0);
-    if rmp_serde::encode::write_named(&mut len, &command).is_err() || len.0 == bytes.len() {
+    if encoded_len(&command, usize::MAX).is_none_or(|len| len == bytes.len()) {
         return Ok(command);
     }
     // The re-encoded command differs in length from `bytes`, so the proposer's version of the
@@ -66,12 +65,24 @@ pub(super) fn decode_command<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> R
     Ok(command)
 }
 
-/// Counts the bytes that are written.
-struct Length(usize);
+/// The length of a value's encoding; `None` if encoding fails. It stops once it exceeds `limit`.
+fn encoded_len(value: &impl Serialize, limit: usize) -> Option<usize> {
+    let mut length = Length { written: 0, limit };
+    rmp_serde::encode::write_named(&mut length, value).ok().map(|()| length.written)
+}
+
+/// Counts the bytes that are written, and fails above a limit.
+struct Length {
+    written: usize,
+    limit: usize,
+}
 
 impl Write for Length {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0 += bytes.len();
+        self.written += bytes.len();
+        if self.written > self.limit {
+            return Err(io::ErrorKind::FileTooLarge.into());
+        }
         Ok(bytes.len())
     }
 
@@ -152,12 +163,13 @@ pub(super) fn write_state<T: Serialize + DeserializeOwned>(
     state: &T,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let Survey { nulls: count, len } = nulls::survey(state);
-    let reads_back = read_back::is_wanted() && len <= MAX_READ_BACK_BYTES;
-    if count == 0 && !reads_back {
+    let count = nulls::count(state);
+    // Measure first, so that a large state is streamed without filling a buffer.
+    let reads_back = || read_back::is_wanted() && encoded_len(state, MAX_READ_BACK_BYTES).is_some();
+    if count == 0 && !reads_back() {
         return write_unchecked(state, out);
     }
-    let mut bytes = Vec::with_capacity(len);
+    let mut bytes = Vec::new();
     write_unchecked(state, &mut bytes)?;
     if count == 0 {
         read_back::check(|| check_readable::<T>(&bytes));
@@ -170,11 +182,13 @@ pub(super) fn write_state<T: Serialize + DeserializeOwned>(
 
 /// Decodes a snapshot as `restore` does. A deep state is skipped, because decoding needs more stack
 /// than encoding, and an overflow would crash every member.
-fn check_readable<T: DeserializeOwned>(mut bytes: &[u8]) -> io::Result<()> {
+fn check_readable<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<()> {
     if check_depth(bytes).is_err() {
         return Ok(());
     }
-    guarded(|| read_state::<T>(&mut bytes).map(drop))
+    // `read_state` tracks the path, which is slow, so it only repeats a decoding that has failed.
+    let decodes = || T::deserialize(&mut Deserializer::new(bytes)).is_ok();
+    guarded(|| if decodes() { Ok(()) } else { read_state::<T>(&mut &*bytes).map(drop) })
         .unwrap_or_else(|panic| Err(io::Error::other(format!("the state cannot be read: {panic}"))))
 }
 

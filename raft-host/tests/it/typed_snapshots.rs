@@ -181,7 +181,7 @@ fn some_none_fails_a_snapshot_of_any_size() {
 }
 
 #[test]
-fn reading_back_adds_no_call_of_serialize() {
+fn a_large_state_is_measured_only_up_to_the_limit() {
     static CALLS: AtomicUsize = AtomicUsize::new(0);
     fn count<S: Serializer>(text: &str, to: S) -> Result<S::Ok, S::Error> {
         CALLS.fetch_add(1, Ordering::Relaxed);
@@ -189,11 +189,9 @@ fn reading_back_adds_no_call_of_serialize() {
     }
     #[derive(Clone, Serialize, Deserialize)]
     struct Counted(#[serde(serialize_with = "count")] String);
-    for len in [0, 17 << 20] {
-        snapshot(Counted("x".repeat(len))).unwrap();
-        // One call looks for `Some(None)`, and one encodes.
-        assert_eq!(CALLS.swap(0, Ordering::Relaxed), 2);
-    }
+    snapshot(("x".repeat(17 << 20), Counted(String::new()))).unwrap();
+    // One call looks for `Some(None)`, and one encodes.
+    assert_eq!(CALLS.load(Ordering::Relaxed), 2);
 }
 
 #[test]
