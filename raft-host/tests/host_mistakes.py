@@ -8,7 +8,7 @@ MISTAKES = [
     ("entries are acknowledged before the sync", "none", "group/running/ready.rs",
      "if append.must_sync {", "if false {"),
     ("the sync for a membership change raises the epoch at every restart",
-     "copies::a_host_on_outdated_data", "group/running/ready.rs",
+     "copies::replaying_a_membership_change", "group/running/ready.rs",
      "self.sync_for_change(ready.append.as_mut(), context)?;",
      "self.sync_for_change(None, context)?;"),
     ("a command that was forwarded in an earlier term is still proposed", "transfer,late-bytes",

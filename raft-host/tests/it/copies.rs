@@ -67,16 +67,34 @@ fn a_host_on_outdated_data_is_refused_even_after_restarting_many_times_alone() {
     cluster.hosts.clear();
     cluster.wipe(2);
     copy(&backup, &cluster.path(2));
-    // Each start applies the founders' membership changes again, and syncs for them.
-    for _ in 0..100 {
-        cluster.restart(2);
-        wait_for("the replay of the log", || cluster.group(2).status().applied > 0);
-    }
+    (0..8).for_each(|_| cluster.restart(2));
     cluster.start(3);
     let reason = cluster.wait_for_stop(2);
     assert!(reason.contains("older copy"), "{reason}");
     cluster.start(1);
     assert_eq!(cluster.list(3), "a b");
+}
+
+#[test]
+fn replaying_a_membership_change_at_many_restarts_does_not_hide_an_old_copy() {
+    let mut cluster = Cluster::founded(&[1, 2]);
+    // Without a snapshot, the replay begins with no members, and so counts as that of a sole voter.
+    cluster.group(2).snapshot().unwrap();
+    cluster.start_new(3);
+    cluster.add(2, 3);
+    let changed = cluster.group(2).status().applied;
+    let (mut cluster, backup) = with_old_backup(cluster);
+    cluster.hosts.remove(&3).unwrap().0.close();
+    cluster.hosts.clear();
+    cluster.wipe(2);
+    copy(&backup, &cluster.path(2));
+    for _ in 0..100 {
+        cluster.restart(2);
+        wait_for("the replay of the change", || cluster.group(2).status().applied >= changed);
+    }
+    cluster.start(3);
+    let reason = cluster.wait_for_stop(2);
+    assert!(reason.contains("older copy"), "{reason}");
 }
 
 #[test]
