@@ -111,9 +111,10 @@ pub struct Config {
     /// if the application makes these checks itself. Default on.
     pub validate_conf_changes: bool,
     /// Whether a leader that is removed or demoted steps down when it applies the change. Keep the
-    /// node running until the other members have elected a leader: they may need its vote. When
-    /// off, as in etcd's raft, a removed leader drops every proposal, and its heartbeats prevent an
-    /// election until the application stops the node. Default on.
+    /// node running until a remaining member has applied an entry that the next leader proposed
+    /// after applying the change: the others may need its vote. When off, as in etcd's raft, a
+    /// removed leader drops every proposal, and its heartbeats prevent an election until it
+    /// transfers the leadership or stops. Default on.
     pub step_down_on_removal: bool,
     /// Whether vote requests are sent only after the candidate's term, vote and log are durable.
     /// When off, as in etcd's raft, a candidate can crash after sending the requests but before

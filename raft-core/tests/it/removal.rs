@@ -1,6 +1,6 @@
 //! A member remembers a removal that it has applied, so that the removed member can be stopped.
 
-use raftcore::{Config, Entry, Index, Ready};
+use raftcore::{Config, Entry, Index, Ready, Transition};
 
 use crate::support::*;
 
@@ -119,29 +119,61 @@ fn a_program_that_ignores_must_sync_can_forget_the_removal() {
     assert!(!survives_without(group, 2));
 }
 
-/// Follows "A member that leaves" of the guide, with a program that ignores `must_sync`.
-#[test]
-fn an_entry_after_the_removal_lets_any_program_stop_any_member() {
-    for (size, removed) in (2..=4).flat_map(|size| [(size, 1), (size, 2)]) {
-        for steps_down in [true, false] {
-            let mut group = Group::with(size, |config| config.step_down_on_removal = steps_down);
-            group.members.values_mut().for_each(|member| member.ignores_must_sync = true);
-            group.elect(1);
-            let remaining = 3 - removed;
-            if !steps_down && removed == 1 {
-                group[1].transfer_leader(id(remaining)).unwrap();
-                group.settle();
-            }
-            group[remaining].propose_conf_change(&one(&format!("r{removed}"))).unwrap();
-            group.settle();
-            group.run_to_leader();
-            group[remaining].propose("marker").unwrap();
-            deliver_until_applied(&mut group, removed, |entry| entry.data == "marker");
-            // Lose as many other members as the new membership tolerates.
-            if size == 4 {
-                group.members.remove(&4);
-            }
-            assert!(survives_without(group, removed), "{removed} of {size}, {steps_down}");
+/// Takes the next step of "A member that leaves" in the guide, on the current leader.
+fn follow_the_guide(group: &mut Group, removed: u64, transition: Transition) {
+    let Some(leader) = group.leader() else { return };
+    let node = &mut group[leader].node;
+    let members = node.status().membership.to_conf_state();
+    // A refused or lost request is repeated in a later step.
+    if leader == removed {
+        _ = node.transfer_leader(id(3 - removed));
+    } else if members.voters.contains(&removed) {
+        _ = node.propose_conf_change(&many(transition, &format!("r{removed}")));
+    } else if members.voters_outgoing.is_empty() {
+        _ = node.propose("marker");
+    } else if transition == Transition::JointExplicit {
+        _ = node.propose_conf_change(&many(Transition::Auto, ""));
+    }
+}
+
+/// Removes member 1 or 2 under lost messages, elections and kills. Returns when the guide allows
+/// stopping it.
+fn remove_under_faults(group: &mut Group, removed: u64, transition: Transition, seed: u64) {
+    let mut state = seed;
+    let mut random = |bound: u64| {
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        (state >> 33) % bound
+    };
+    let has_marker = |member: &Member| member.applied.iter().any(|entry| entry.data == "marker");
+    for _ in 0..100_000 {
+        let some = 1 + random(group.members.len() as u64);
+        match random(100) {
+            0..2 => group[some].kill_and_restart(),
+            2..4 => _ = group[some].campaign(),
+            4..8 => group.wire.clear(),
+            8..20 => group[some].tick_times(1),
+            20..30 => follow_the_guide(group, removed, transition),
+            _ => group.wire.pop_front().into_iter().for_each(|message| group.deliver(message)),
         }
+        group.collect();
+        if group.members.iter().any(|(id, member)| *id != removed && has_marker(member)) {
+            return;
+        }
+    }
+    panic!("seed {seed}: the steps do not end");
+}
+
+#[test]
+fn the_guides_steps_let_a_program_that_ignores_must_sync_stop_any_member() {
+    for seed in 0..720 {
+        let (size, removed, steps_down) = (2 + seed % 3, 1 + seed / 3 % 2, seed / 6 % 2 == 0);
+        let transitions = [Transition::Auto, Transition::JointImplicit, Transition::JointExplicit];
+        let mut group = Group::with(size, |config| config.step_down_on_removal = steps_down);
+        group.members.values_mut().for_each(|member| member.ignores_must_sync = true);
+        group.elect(1);
+        remove_under_faults(&mut group, removed, transitions[(seed / 12 % 3) as usize], seed);
+        // The three remaining members of four tolerate the loss of one.
+        group.members.remove(&4);
+        assert!(survives_without(group, removed), "seed {seed}");
     }
 }

@@ -121,7 +121,9 @@ impl Member {
     pub(crate) fn restart(&mut self) {
         let storage = self.node.storage().inner.clone();
         let config = self.config.clone();
-        *self = Self { decodes: self.decodes, ..Self::on(config.id, storage, |c| *c = config) };
+        let Self { decodes, ignores_must_sync, .. } = *self;
+        *self =
+            Self { decodes, ignores_must_sync, ..Self::on(config.id, storage, |c| *c = config) };
     }
 
     /// Like [`restart`](Self::restart), but loses a hard state that was written without a sync.
