@@ -210,6 +210,9 @@ impl GroupStorage {
         let group = state.group(self.id)?;
         let mut base = group.base.index;
         let mut last = group.last;
+        // An unchanged hard state is not written. A restarted node repeats it for each old
+        // membership change, and must be able to apply its log on a full disk.
+        let hard_state = work.hard_state.filter(|new| *new != group.hard_state);
         let mut size = WriteSize::FIXED;
         if let Some(stored) = &snapshot {
             base = stored.position.index;
@@ -232,7 +235,7 @@ impl GroupStorage {
             state.write_snapshot(self.id, stored, true);
         }
         state.write_entries(self.id, entries);
-        if let Some(hard_state) = work.hard_state {
+        if let Some(hard_state) = hard_state {
             state.write(self.id, Record::HardState(hard_state));
         }
         for &(key, value) in work.program {

@@ -99,6 +99,20 @@ fn preallocated_reserve_lets_votes_and_compaction_succeed_on_a_full_disk() {
 }
 
 #[test]
+fn a_repeated_hard_state_needs_no_disk_operation_after_a_restart() {
+    let disk = SimDisk::new(1);
+    let mut ready = Ready::default();
+    ready.hard_state = Some(HardState { term: Term(1), ..HardState::default() });
+    ready.must_sync = true;
+    open(&disk).unwrap().create_group(1, Default::default()).unwrap().persist(&ready).unwrap();
+    let storage = open(&disk).unwrap().group(1).unwrap();
+    storage.folder().sync().unwrap();
+    let before = disk.operations();
+    storage.persist(&ready).unwrap();
+    assert_eq!(disk.operations(), before);
+}
+
+#[test]
 fn the_log_can_leave_room_for_a_snapshot_as_large_as_itself() {
     let disk = SimDisk::new(1);
     disk.set_capacity(Some(200_000));

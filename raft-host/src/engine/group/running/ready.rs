@@ -187,7 +187,6 @@ impl Running {
         let Some(append) = append else { return Ok(()) };
         let (stored, _) = self.storage.initial_state()?;
         let state = append.hard_state.unwrap_or(stored);
-        append.hard_state = (state != stored).then_some(state);
         append.must_sync = (state.term, state.vote) != (stored.term, stored.vote)
             || !append.entries.is_empty()
             || append.snapshot.is_some();
