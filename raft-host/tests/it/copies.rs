@@ -83,6 +83,8 @@ fn replaying_a_membership_change_at_many_restarts_does_not_hide_an_old_copy() {
     cluster.start_new(3);
     cluster.add(2, 3);
     let changed = cluster.group(2).status().applied;
+    // The host may have applied the change just before its sync. A later entry ensures that sync.
+    cluster.group(2).propose("reject").unwrap_err();
     let (mut cluster, backup) = with_old_backup(cluster);
     cluster.hosts.remove(&3).unwrap().0.close();
     cluster.hosts.clear();
