@@ -8,17 +8,12 @@ use serde::Serialize;
 use serde::de::{Deserialize, DeserializeOwned, IgnoredAny};
 
 use super::nulls;
-use crate::engine::guarded;
 use crate::types::error::Error;
-use crate::types::read_back;
 
 /// The maximum nesting depth of a command. Decoding is recursive, so without a limit a command
 /// could fit the caller's stack but overflow the stack of a host thread. That would crash every
 /// member, and crash it again at every restart.
 const MAX_COMMAND_DEPTH: usize = 128;
-
-/// The largest snapshot that is read back. That needs memory for its bytes and for a second state.
-const MAX_READ_BACK_BYTES: usize = 16 << 20;
 
 /// MessagePack never uses this byte. It marks a result that could not be encoded.
 const NOT_ENCODED: u8 = 0xc1;
@@ -41,7 +36,8 @@ pub(super) fn encode_command<T: Serialize + DeserializeOwned>(
 /// Decodes a committed command, which another version of the application may have encoded.
 pub(super) fn decode_command<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     let command = decode(bytes)?;
-    if encoded_len(&command, usize::MAX).is_none_or(|len| len == bytes.len()) {
+    let mut len = Length(0);
+    if rmp_serde::encode::write_named(&mut len, &command).is_err() || len.0 == bytes.len() {
         return Ok(command);
     }
     // The re-encoded command differs in length from `bytes`, so the proposer's version of the
@@ -65,24 +61,12 @@ pub(super) fn decode_command<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> R
     Ok(command)
 }
 
-/// The length of a value's encoding; `None` if encoding fails. It stops once it exceeds `limit`.
-fn encoded_len(value: &impl Serialize, limit: usize) -> Option<usize> {
-    let mut length = Length { written: 0, limit };
-    rmp_serde::encode::write_named(&mut length, value).ok().map(|()| length.written)
-}
-
-/// Counts the bytes that are written, and fails above a limit.
-struct Length {
-    written: usize,
-    limit: usize,
-}
+/// Counts the bytes that are written.
+struct Length(usize);
 
 impl Write for Length {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.written += bytes.len();
-        if self.written > self.limit {
-            return Err(io::ErrorKind::FileTooLarge.into());
-        }
+        self.0 += bytes.len();
         Ok(bytes.len())
     }
 
@@ -157,23 +141,18 @@ fn check_depth(bytes: &[u8]) -> Result<(), String> {
 }
 
 /// Serialises a state machine's state. Fails if restoring the output would turn a `Some(None)` or
-/// `Some(())` in the state into `None`. A snapshot that the host will store is also read back,
-/// unless it is large or deep.
+/// `Some(())` in the state into `None`.
 pub(super) fn write_state<T: Serialize + DeserializeOwned>(
     state: &T,
     out: &mut dyn Write,
 ) -> io::Result<()> {
     let count = nulls::count(state);
-    // Measure first, so that a large state is streamed without filling a buffer.
-    let reads_back = || read_back::is_wanted() && encoded_len(state, MAX_READ_BACK_BYTES).is_some();
-    if count == 0 && !reads_back() {
+    if count == 0 {
         return write_unchecked(state, out);
     }
     let mut bytes = Vec::new();
     write_unchecked(state, &mut bytes)?;
-    if count == 0 {
-        read_back::check(|| check_readable::<T>(&bytes));
-    } else if nulls::count(&read_state::<T>(&mut &bytes[..])?) < count {
+    if nulls::count(&read_state::<T>(&mut &bytes[..])?) < count {
         let text = format!("the state cannot be written: {}", nulls::describe(state));
         return Err(io::Error::new(io::ErrorKind::InvalidData, text));
     }
@@ -182,14 +161,12 @@ pub(super) fn write_state<T: Serialize + DeserializeOwned>(
 
 /// Decodes a snapshot as `restore` does. A deep state is skipped, because decoding needs more stack
 /// than encoding, and an overflow would crash every member.
-fn check_readable<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<()> {
-    if check_depth(bytes).is_err() {
+pub(super) fn check_readable<T: DeserializeOwned>(mut bytes: &[u8]) -> io::Result<()> {
+    if check_depth(bytes).is_err() || T::deserialize(&mut Deserializer::new(bytes)).is_ok() {
         return Ok(());
     }
-    // `read_state` tracks the path, which is slow, so it only repeats a decoding that has failed.
-    let decodes = || T::deserialize(&mut Deserializer::new(bytes)).is_ok();
-    guarded(|| if decodes() { Ok(()) } else { read_state::<T>(&mut &*bytes).map(drop) })
-        .unwrap_or_else(|panic| Err(io::Error::other(format!("the state cannot be read: {panic}"))))
+    // Tracking the path is slow, so only a state that has failed is decoded with it.
+    read_state::<T>(&mut bytes).map(drop)
 }
 
 fn write_unchecked(state: &impl Serialize, out: &mut dyn Write) -> io::Result<()> {

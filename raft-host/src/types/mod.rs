@@ -11,7 +11,6 @@ pub(crate) mod json;
 pub(crate) mod metrics;
 pub(crate) mod options;
 pub mod paths;
-pub(crate) mod read_back;
 pub(crate) mod state_machine;
 pub(crate) mod status;
 pub(crate) mod stderr;

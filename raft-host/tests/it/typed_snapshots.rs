@@ -2,15 +2,15 @@
 //! one that is stored already.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::io::{self, Read, Write};
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 use raftcore_host::testing::{Setup, Simulation};
 use raftcore_host::typed::{ApplyError, Group, Snapshot, StateMachine};
 use raftcore_host::{At, ErrorKind, Frozen};
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::support::Cluster;
 
@@ -96,6 +96,8 @@ fn assert_refused<T: Value, const HOW: u8>(value: T, expected: &str) {
         assert!(error.reason.contains(expected), "{error}");
     }
     cluster.wait_for_event(expected);
+    let names = fs::read_dir(cluster.path(1)).unwrap().map(|file| file.unwrap().file_name());
+    assert_eq!(names.filter(|name| name.to_string_lossy().contains("snap")).count(), 0);
     group.propose(&()).unwrap();
     cluster.restart(1);
     assert_eq!(open::<T, HOW>(&cluster, 1, value).read(|holder| holder.commands), Ok(2));
@@ -180,18 +182,41 @@ fn some_none_fails_a_snapshot_of_any_size() {
     }
 }
 
-#[test]
-fn a_large_state_is_measured_only_up_to_the_limit() {
-    static CALLS: AtomicUsize = AtomicUsize::new(0);
-    fn count<S: Serializer>(text: &str, to: S) -> Result<S::Ok, S::Error> {
-        CALLS.fetch_add(1, Ordering::Relaxed);
-        to.serialize_str(text)
+/// Saves a part with serde, which only its own `restore` can read.
+struct Wrapper(Skipping);
+
+impl Snapshot for Wrapper {
+    fn save(&self, out: &mut dyn Write) -> io::Result<()> {
+        self.0.save(out)
     }
-    #[derive(Clone, Serialize, Deserialize)]
-    struct Counted(#[serde(serialize_with = "count")] String);
-    snapshot(("x".repeat(17 << 20), Counted(String::new()))).unwrap();
-    // One call looks for `Some(None)`, and one encodes.
-    assert_eq!(CALLS.load(Ordering::Relaxed), 2);
+
+    fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        let mut fields = BTreeMap::<String, Vec<String>>::new();
+        fields.restore(from)?;
+        self.0.tags = fields.remove("tags").unwrap_or_default();
+        Ok(())
+    }
+}
+
+impl StateMachine for Wrapper {
+    type Command = ();
+    type Output = ();
+    type Rejection = ();
+
+    fn apply(&mut self, (): (), _: At) -> Result<(), ApplyError<()>> {
+        Ok(())
+    }
+}
+
+#[test]
+fn the_parts_that_an_own_save_writes_are_not_read_back() {
+    let mut cluster = Cluster::founded(&[1]);
+    let group = cluster.host(1).typed_group(2, Wrapper(Skipping::default())).unwrap();
+    group.propose(&()).unwrap();
+    group.snapshot().unwrap();
+    cluster.restart(1);
+    let group = cluster.host(1).typed_group(2, Wrapper(Skipping { tags: vec![String::new()] }));
+    assert_eq!(group.unwrap().read(|wrapper| wrapper.0.tags.len()), Ok(0));
 }
 
 #[test]
@@ -241,10 +266,13 @@ fn stored_address<'a, D: Deserializer<'a>>(from: D) -> Result<SocketAddr, D::Err
     enum Stored {
         V4([u8; 4], u16),
         V6([u8; 16], u16),
+        #[serde(untagged)]
+        Text(SocketAddr), // for JSON
     }
     Ok(match Stored::deserialize(from)? {
         Stored::V4(ip, port) => (ip, port).into(),
         Stored::V6(ip, port) => (ip, port).into(),
+        Stored::Text(address) => address,
     })
 }
 // ANCHOR_END: repaired
@@ -279,6 +307,8 @@ fn the_guides_function_reads_stored_addresses_in_a_tagged_enum() {
     let new = repaired(addresses.map(|address| Tagged::Up { address }).into());
     let read: Vec<_> = new.into_iter().map(|Instance::Up { address }| address).collect();
     assert_eq!(read, addresses);
+    let text = serde::de::value::StrDeserializer::<serde::de::value::Error>::new("127.0.0.1:80");
+    assert_eq!(stored_address(text), Ok(addresses[0]));
 }
 
 #[test]

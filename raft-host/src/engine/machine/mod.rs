@@ -7,21 +7,20 @@ pub(crate) mod digest;
 pub(crate) mod notes;
 mod program;
 pub(crate) mod read;
+mod save;
 
-use std::io::Write;
 use std::time::Duration;
 
-use raftcore::{ConfState, Position, Snapshot};
-use raftcore_log::{GroupStorage, SnapshotReader};
+use raftcore_log::SnapshotReader;
 
 use super::failure::{Failure, guarded};
 use super::formats::Version;
-use crate::types::read_back;
 use crate::types::state_machine::{Frozen, RAN_DEFAULT, StateMachine};
 use apply::Application;
 use digest::{Digested, Order};
 use program::Program;
 use read::ReadBatch;
+pub(crate) use save::{FrozenState, Save, Saved};
 
 pub(crate) struct Machine {
     program: Box<Program>,
@@ -94,7 +93,7 @@ pub(crate) enum Output {
     /// the state machine's `freeze` returned, if any.
     Frozen {
         is_durable: bool,
-        copy: Option<Frozen>,
+        copy: Option<FrozenState>,
     },
     Saved(Saved),
     Digested {
@@ -109,35 +108,6 @@ pub(crate) enum Output {
         copy: Frozen,
     },
     Restored,
-}
-
-/// A snapshot that was written, with its size.
-pub(crate) type Saved = Result<(Snapshot, u64), Failure>;
-
-/// The parameters for writing a snapshot.
-pub(crate) struct Save {
-    pub(crate) storage: GroupStorage,
-    pub(crate) position: Position,
-    pub(crate) conf_state: ConfState,
-    pub(crate) header: Vec<u8>,
-}
-
-impl Save {
-    /// Writes a snapshot: the host's header, then the application's state.
-    pub(crate) fn write(
-        self,
-        write_state: impl FnOnce(&mut dyn Write) -> std::io::Result<()>,
-    ) -> Saved {
-        let mut writer = self.storage.write_snapshot(self.position, self.conf_state)?;
-        writer.write_all(&self.header)?;
-        let written = guarded(|| read_back::checked(|| write_state(&mut writer))?);
-        // Report a disk error in preference to the application's error, which would only be a
-        // consequence of the disk error.
-        writer.flush()?;
-        written??;
-        let bytes = writer.bytes();
-        Ok((writer.finish()?, bytes))
-    }
 }
 
 /// The state machine's method that a job calls.
@@ -290,7 +260,10 @@ impl Machine {
                 let digest = digest::of_machine(&order, &**self.program);
                 return Ok(Output::Digested { is_durable, digest });
             }
-            Task::Save(save) => return Ok(Output::Saved(save.write(|out| self.program.save(out)))),
+            Task::Save(save) => {
+                let check = self.program.snapshot_check();
+                return Ok(Output::Saved(save.write(|out| self.program.save(out), check)));
+            }
         };
         self.deadline = self.program.next_deadline();
         Ok(output)

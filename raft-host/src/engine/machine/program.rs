@@ -7,8 +7,9 @@ use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, Mutex};
 
 use super::digest::freeze_digest;
+use super::save::FrozenState;
+use crate::types::lock;
 use crate::types::state_machine::{Frozen, StateMachine};
-use crate::types::{lock, read_back};
 
 /// Takes the state machine when the host is done with it. Its last holder drops the state machine.
 type Keeper = Arc<Mutex<Option<Box<dyn StateMachine>>>>;
@@ -36,11 +37,9 @@ impl Program {
         Self { machine: Some(machine), keeper: Keeper::default() }
     }
 
-    pub(super) fn frozen_copy(&self) -> Option<Frozen> {
-        // `freeze` may already encode the state, and leave only the writing to its function.
-        let frozen = read_back::checked(|| self.freeze());
-        let frozen = frozen.unwrap_or_else(|error| Some(Box::new(|_| Err(error))));
-        frozen.map(|write| self.kept_alive_by(write))
+    pub(super) fn frozen_copy(&self) -> Option<FrozenState> {
+        let write = self.kept_alive_by(self.freeze()?);
+        Some(FrozenState { write, check: self.snapshot_check() })
     }
 
     pub(super) fn frozen_digest(&self) -> Option<Frozen> {
