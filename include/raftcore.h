@@ -1008,9 +1008,10 @@ typedef struct raftcore_config {
     /// Default 1.
     uint32_t validate_conf_changes;
     /// Whether a leader that is removed or demoted steps down when it applies the change. Keep that
-    /// node running until the other voters have elected a leader, because they may need its vote.
-    /// With 0, a removed leader drops every proposal, and prevents an election until the
-    /// application stops it. Default 1.
+    /// node running until a remaining member has applied an entry that the next leader proposed
+    /// after applying the change, because the others may need its vote. With 0, a removed leader
+    /// drops every proposal, and prevents an election until it transfers the leadership or stops.
+    /// Default 1.
     uint32_t step_down_on_removal;
     /// Whether a candidate sends its vote requests only after its term, its vote and its log are
     /// durable. 0 is the behaviour of etcd's raft, which has a risk. A candidate can send its
