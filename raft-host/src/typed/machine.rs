@@ -134,13 +134,15 @@ pub trait Snapshot {
 
     /// The host's check of a snapshot. Only the automatic `restore` can run without a state.
     #[doc(hidden)]
-    fn automatic_snapshot_check() -> Option<fn(&[u8]) -> io::Result<()>>
+    fn automatic_snapshot_check() -> Option<CheckFunction>
     where
         Self: Sized,
     {
         None
     }
 }
+
+type CheckFunction = fn(&[u8]) -> io::Result<()>;
 
 impl<T: Serialize + DeserializeOwned> Snapshot for T {
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
@@ -152,7 +154,7 @@ impl<T: Serialize + DeserializeOwned> Snapshot for T {
         Ok(())
     }
 
-    fn automatic_snapshot_check() -> Option<fn(&[u8]) -> io::Result<()>> {
+    fn automatic_snapshot_check() -> Option<CheckFunction> {
         Some(codec::check_readable::<T>)
     }
 }
