@@ -127,6 +127,24 @@ fn a_panic_in_decoding_fails_only_the_snapshot() {
 }
 
 #[test]
+fn with_single_thread_no_other_thread_decodes_a_state() {
+    fn on_single<'a, D: Deserializer<'a>>(from: D) -> Result<u8, D::Error> {
+        assert_eq!(std::thread::current().name(), Some("raftcore-single"));
+        u8::deserialize(from)
+    }
+    #[derive(Clone, Serialize, Deserialize)]
+    struct Bound(#[serde(deserialize_with = "on_single")] u8);
+    let cluster = Cluster::founded_with(&[1], |options| options.single_thread = true);
+    let frozen = open::<_, ENCODED_IN_FREEZE>(&cluster, 1, Bound(0));
+    frozen.propose(&()).unwrap();
+    frozen.snapshot().unwrap();
+    let unreadable = Holder::<_> { value: tagged(), commands: 0 };
+    let direct = cluster.host(1).typed_group(3, unreadable).unwrap();
+    direct.propose(&()).unwrap();
+    assert!(direct.snapshot().unwrap_err().reason.contains("value.web"));
+}
+
+#[test]
 fn an_unreadable_state_has_a_digest_after_a_failed_snapshot() {
     let cluster = Cluster::founded(&[1, 2, 3]);
     let one = open::<_, DIRECT>(&cluster, 1, tagged());
