@@ -255,6 +255,10 @@ impl Observed {
     }
 }
 
+#[deny(
+    clippy::missing_trait_methods,
+    reason = "each method must be forwarded, or say why the simulation does without it"
+)]
 impl StateMachine for Observed {
     fn apply(&mut self, command: &[u8], at: At) -> Outcome {
         self.observe(Some(command), at, &mut |machine| machine.apply(command, at))
@@ -419,5 +423,27 @@ impl StateMachine for Observed {
 
     fn set_format_version(&mut self, version: u32) {
         self.subject.machine_mut().set_format_version(version);
+    }
+
+    fn may_prune_timers(&self) -> bool {
+        self.subject.machine().may_prune_timers()
+    }
+
+    /// Not forwarded: `apply_many` passes on one command at a time, so each ends a proposal.
+    fn note_end_of_proposal(&mut self, _index: u64) {}
+
+    /// Not forwarded: batches of one command end alike on all members, also after a crash.
+    fn note_split_batch(&mut self) {}
+
+    /// Not forwarded: an early `persist` makes it rare that a replay judges a command differently,
+    /// and the simulation is there to find such a command.
+    fn take_persist_request(&mut self, _is_replay: bool) -> bool {
+        false
+    }
+
+    /// Not forwarded: a state machine flushes only after `take_persist_request`. So the host calls
+    /// `persist`, after which this wrapper compares the states.
+    fn flush_for_digest(&mut self) -> io::Result<bool> {
+        Ok(false)
     }
 }
