@@ -123,7 +123,7 @@ MISTAKES = [
     ("a host does not record that its data folder was refused", "old-copy", "host/inputs.rs",
      "let _ = self.context.disk.record_refusal(&reason);", ""),
     ("a data folder can be opened under another host's id", "swap", "disk/identity.rs",
-     "*owner != host", "*owner != host && false"),
+     "*owner != opener", "*owner != opener && false"),
     ("two processes with the same data folder both stay connected", "live-clone", "host/inputs.rs",
      'self.close(superseded, "the host was started again", env);', "let _ = superseded;"),
     ("a re-added host obeys a removal notice for its earlier membership", "readd,late-bytes",

@@ -3,8 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use raftcore_log::{Error, Folder};
+use raftcore_log::{Error, Folder, GroupStorage};
 
+use super::naming::Naming;
 use super::syncs::SyncTimes;
 use super::{Disk, open_group};
 use crate::engine::failure::Failure;
@@ -21,6 +22,50 @@ pub(crate) struct Stored {
     pub(crate) identities: BTreeMap<GroupId, GroupIdentity>,
 }
 
+/// What the records of a data folder's groups say about the folder.
+#[derive(Default)]
+struct Groups {
+    identities: BTreeMap<GroupId, GroupIdentity>,
+    /// The host that founded a group on this folder, if any. Each group records the host and the
+    /// folder id of its initial members.
+    founder: Option<HostId>,
+}
+
+impl Groups {
+    fn read(folder: &Folder) -> Result<Self, Failure> {
+        let id = FolderId(folder.identity());
+        let mut groups = Self::default();
+        for group in folder.groups().into_iter().map(GroupId).filter(|group| *group != HOST_GROUP) {
+            let stored = GroupRecords::read(&folder.group(group.0)?)?;
+            if let Some(member_identity) = stored.member_identity {
+                groups.identities.insert(group, member_identity.identity);
+                groups.founder = groups.founder.or(stored.founders.owner_of(id));
+            }
+        }
+        Ok(groups)
+    }
+}
+
+/// Refuses a data folder that belongs to another host, is half recovered, or is an old copy.
+fn check_usable(
+    records: &GroupStorage,
+    stored: &HostRecords,
+    opener: HostId,
+    founder: Option<HostId>,
+) -> Result<(), Failure> {
+    // Format version 1 has no `owner` record, so the founder takes its place.
+    if let Some(owner) = stored.owner.or(founder).filter(|owner| *owner != opener) {
+        return Err(Failure::WrongHost { owner, opener });
+    }
+    if Unfinished::read(records)?.is_some() {
+        return Err(Failure::RecoveryInterrupted);
+    }
+    if let Some(reason) = &stored.refusal {
+        return Err(Failure::OldCopy(reason.clone()));
+    }
+    Ok(())
+}
+
 impl Disk {
     /// Checks that this host may use the data folder, and records this start of the host in the
     /// folder. A rejected folder is not modified, except to note that its name was refused.
@@ -32,59 +77,22 @@ impl Disk {
     ) -> Result<(Self, Stored), Failure> {
         let host = HostId(options.id);
         let (records, _) = open_group(&folder, HOST_GROUP)?;
-        let HostRecords { owner, own, refusal, unnamed_at, refused_name, allowed_name, others } =
-            HostRecords::read(&records)?;
+        let stored = HostRecords::read(&records)?;
+        let Groups { identities, founder } = Groups::read(&folder)?;
+        check_usable(&records, &stored, host, founder)?;
+        let naming = Naming::of(&stored, options, address);
+        naming.record(&stored, &records)?;
+        if let Naming::Refused { .. } = naming {
+            folder.sync()?;
+            return Err(Failure::NamedCopy);
+        }
         let id = FolderId(folder.identity());
-        let mut identities = BTreeMap::new();
-        let mut founder = None;
-        for group in folder.groups().into_iter().map(GroupId).filter(|group| *group != HOST_GROUP) {
-            let stored = GroupRecords::read(&folder.group(group.0)?)?;
-            if let Some(member_identity) = stored.member_identity {
-                identities.insert(group, member_identity.identity);
-                founder = founder.or(stored.founders.owner_of(id));
-            }
-        }
-        // Refuse a data folder that belongs to another host. Format version 1 has no `owner`
-        // record. But each group records the host and the folder id of its initial members.
-        // `founder` is the host recorded with this folder's id, if any.
-        if let Some(owner) = owner.or(founder).filter(|owner| *owner != host) {
-            return Err(Failure::WrongHost { owner, opener: host });
-        }
-        if Unfinished::read(&records)?.is_some() {
-            return Err(Failure::RecoveryInterrupted);
-        }
-        if let Some(reason) = refusal {
-            return Err(Failure::OldCopy(reason));
-        }
-        // Hosts without a cluster name accept a named one. So a copy that dialed the stored
-        // addresses would be taken for a later start of this host, and the original for an old
-        // copy.
-        let given = options.members.iter().filter(|(id, _)| **id != host.0);
-        let given = given.map(|(_, address)| address.as_str()).chain([address]);
-        let mut addresses: Vec<&str> = given.filter(|it| !it.is_empty()).collect();
-        let has_moved = addresses.iter().all(|given| unnamed_at.iter().all(|old| old != given));
-        if let Some(name) = &options.cluster {
-            let looks_like_copy = has_moved && !unnamed_at.is_empty() && !others.is_empty();
-            if looks_like_copy && allowed_name.as_ref() != Some(name) {
-                HostRecords::write_refused_name(&records, name)?;
-                folder.sync()?;
-                return Err(Failure::NamedCopy);
-            }
-            addresses.clear();
-        } else if let Some(name) = refused_name.filter(|_| has_moved) {
-            // An operator who moves the host without a name after that refusal says that this is no
-            // copy. It may then get that name, even if its addresses change at each start.
-            HostRecords::write_allowed_name(&records, &name)?;
-        }
-        if unnamed_at != addresses {
-            HostRecords::write_unnamed_at(&records, &addresses)?;
-        }
-        let (start, epoch) = own.map_or((0, 0), |last| (last.start, last.epoch));
+        let (start, epoch) = stored.own.map_or((0, 0), |last| (last.start, last.epoch));
         let mut disk = Self {
             folder,
             records,
             incarnation: Incarnation { folder: id, start: start + 1, nonce, epoch },
-            is_owner_recorded: owner.is_some(),
+            is_owner_recorded: stored.owner.is_some(),
             is_sync_requested: false,
             must_block: false,
             background: None,
@@ -98,7 +106,7 @@ impl Disk {
         }
         HostRecords::write_own(&disk.records, disk.incarnation)?;
         disk.sync()?;
-        Ok((disk, Stored { others, identities }))
+        Ok((disk, Stored { others: stored.others, identities }))
     }
 
     pub(crate) const fn incarnation(&self) -> Incarnation {

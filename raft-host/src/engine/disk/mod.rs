@@ -1,6 +1,8 @@
-//! The host's data folder. `identity` decides who may use it, and `syncs` tracks what is durable.
+//! The host's data folder. `identity` decides who may use it, `naming` whether it may get a cluster
+//! name, and `syncs` tracks what is durable.
 
 mod identity;
+mod naming;
 mod syncs;
 
 use raftcore::{ConfState, Snapshot};
