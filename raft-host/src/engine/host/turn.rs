@@ -110,7 +110,7 @@ impl Engine {
         self.groups.each_active(|group| {
             group.advance(&mut self.context);
             group.with_running(&mut self.context, |group, context| {
-                group.propose(context)?;
+                group.feed_node(context)?;
                 group.flush(context)
             });
         });

@@ -5,9 +5,11 @@
 //! | file | subject |
 //! |---|---|
 //! | `start` | creating the node and the state from storage |
+//! | `turn` | the order in which the node gets new work, in each turn |
 //! | `tick` | what happens on each tick, and what an idle group does instead |
 //! | `receive` | frames and messages from other hosts |
-//! | `propose` | sending commands and read index requests to the leader |
+//! | `propose` | sending commands to the leader |
+//! | `registration` | recording this member's folder, address and metadata in the member table |
 //! | `ready` | handling the node's Ready |
 //! | `machine` | the next task of the state machine |
 //! | `paging` | committed entries that wait for memory |
@@ -45,12 +47,14 @@ mod paging;
 mod propose;
 mod ready;
 mod receive;
+mod registration;
 mod rejoin;
 mod repairs;
 mod report;
 mod snapshots;
 mod start;
 mod tick;
+mod turn;
 
 use std::time::Duration;
 

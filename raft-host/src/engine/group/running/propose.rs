@@ -1,15 +1,13 @@
-//! Sends commands and read index requests to the leader, which may be this host.
+//! Sends commands to the leader, which may be this host.
 
 use bytes::Bytes;
 
 use super::Running;
-use crate::engine::commands::proposals::{Forwarded, Proposal};
+use crate::engine::commands::proposals::Forwarded;
 use crate::engine::context::Context;
-use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
-use crate::engine::formats::command::{Kind, register};
 use crate::engine::formats::frame::GroupFrame;
-use crate::engine::ids::{Endpoint, GroupTag};
+use crate::engine::ids::{Endpoint, GroupTag, Route};
 use crate::engine::peers::{MAX_UNSENT_BEFORE_COMMANDS, MAX_UNSENT_BEFORE_ENTRIES};
 use crate::engine::state::members::Member;
 use crate::types::error::Error;
@@ -27,11 +25,8 @@ fn refuse(part: &Forwarded, tag: GroupTag, reason: Option<&str>, context: &mut C
 }
 
 impl Running {
-    /// Appends or forwards the queued commands, and requests a read index.
-    pub(crate) fn propose(&mut self, context: &mut Context) -> Result<(), Failure> {
-        let held = std::mem::take(&mut self.replication.holds_commands);
-        let are_callers_split = self.calls.proposals.are_callers_split();
-        self.continue_failover(context)?;
+    /// Tells the queue of commands the group's current term, format version and size limit.
+    pub(super) fn update_proposals(&mut self, context: &mut Context) {
         let term = self.term();
         self.calls.proposals.forget_forwarded(self.is_leader().then_some(term));
         self.calls.proposals.term = term;
@@ -40,52 +35,47 @@ impl Running {
         if !self.calls.proposals.has_version_two && self.is_staying_in_version_one() {
             self.calls.proposals.refuse_version_two(&mut context.out);
         }
-        self.check_deadline(context);
-        if self.calls.needs_leader() {
-            self.wake(context);
-        }
-        self.lead(context);
-        // A host normally registers its address with the group on a tick. With `single_thread`, the
-        // first command arrives before the first tick, so register the address now. Applications
-        // written for raftcore 0.1.1 expect the status to show the address after their first
-        // command.
-        if context.settings.options.single_thread && !self.timers.is_registered {
-            self.register(context);
-        }
-        if context.now() < self.timers.propose_after {
-            return Ok(());
-        }
-        // Commands that arrive during a sync share the leader's next entry. So a follower forwards
-        // them at once, unless its callers would then keep taking turns, and need two syncs each.
-        if context.disk.background.is_some() && (self.is_leader() || are_callers_split || held) {
+    }
+
+    /// Whether a follower holds its commands until a running sync ends. Call it once in a turn.
+    ///
+    /// Commands that arrive during a sync share the leader's next entry. So a follower forwards
+    /// them at once, unless its callers would then keep taking turns, and need two syncs each.
+    pub(super) fn should_follower_wait_for_sync(&mut self) -> bool {
+        let held = std::mem::take(&mut self.replication.holds_commands);
+        let are_callers_split = self.calls.proposals.are_callers_split();
+        held || are_callers_split
+    }
+
+    /// Holds, appends or forwards the queued commands. A leader always holds them during a sync.
+    pub(super) fn propose(&mut self, waits_for_sync: bool, context: &mut Context) {
+        if context.disk.background.is_some() && (self.is_leader() || waits_for_sync) {
             self.replication.holds_commands = self.calls.proposals.is_waiting();
         } else if self.is_leader() {
             self.append_commands(context);
         } else if self.calls.proposals.is_waiting()
             && let Some(leader) = self.leader()
         {
-            // Commands are normally forwarded only while the send buffer is below
-            // `MAX_UNSENT_BEFORE_COMMANDS`. But other groups' entries could keep the buffer above
-            // that limit and starve this group. So a group with no command in flight uses the
-            // higher `MAX_UNSENT_BEFORE_ENTRIES`, which lets one batch of commands through.
-            let limit = |in_flight_since| match in_flight_since {
-                None => MAX_UNSENT_BEFORE_ENTRIES,
-                Some(_) => MAX_UNSENT_BEFORE_COMMANDS,
-            };
-            while context.peers.has_room(leader, limit(self.calls.proposals.in_flight_since()))
-                && let Some(part) =
-                    self.calls.proposals.next_to_forward(term, context.out.stopwatch)
-            {
-                self.send_frame(context, leader, GroupFrame::Forward { term, part });
-            }
+            self.forward_commands(leader, context);
         }
-        if let Some(request) =
-            self.calls.reads.next_request(context.now(), context.election_timeout() / 2)
-            && self.node.read_index(request).is_ok()
+    }
+
+    /// On a follower: sends the queued commands to the leader.
+    fn forward_commands(&mut self, leader: Route, context: &mut Context) {
+        // Commands are normally forwarded only while the send buffer is below
+        // `MAX_UNSENT_BEFORE_COMMANDS`. But other groups' entries could keep the buffer above that
+        // limit and starve this group. So a group with no command in flight uses the higher
+        // `MAX_UNSENT_BEFORE_ENTRIES`, which lets one batch of commands through.
+        let limit = |in_flight_since| match in_flight_since {
+            None => MAX_UNSENT_BEFORE_ENTRIES,
+            Some(_) => MAX_UNSENT_BEFORE_COMMANDS,
+        };
+        let term = self.calls.proposals.term;
+        while context.peers.has_room(leader, limit(self.calls.proposals.in_flight_since()))
+            && let Some(part) = self.calls.proposals.next_to_forward(term, context.out.stopwatch)
         {
-            self.calls.reads.on_asked(context.now(), self.last_index());
+            self.send_frame(context, leader, GroupFrame::Forward { term, part });
         }
-        Ok(())
     }
 
     /// For a group in format version 1: whether the group is expected to stay in that version. A
@@ -164,42 +154,5 @@ impl Running {
         {
             refuse(&refused, self.tag, None, context);
         }
-    }
-
-    /// Registers this member's data folder id, address and metadata in the member table, if the
-    /// table has different values.
-    pub(super) fn register(&mut self, context: &Context) {
-        let Some(own) = self.members().get(self.own) else { return };
-        let address = &context.settings.address;
-        let has_metadata = self.applied.state.version < Version::TWO
-            || *own.metadata == *context.settings.options.metadata;
-        let is_known =
-            own.folder.is_some() && (address.is_none() || own.address == *address) && has_metadata;
-        self.timers.is_registered = is_known;
-        if is_known
-            || self.leader().is_none()
-            || context.now() < self.timers.register_after
-            || self.calls.proposals.has(Kind::Register)
-        {
-            return;
-        }
-        self.timers.register_after = context.after_timeouts(1);
-        self.propose_registration(context);
-    }
-
-    /// Proposes the command that records this member's data folder id, address and metadata in the
-    /// member table. The command is idempotent.
-    pub(super) fn propose_registration(&mut self, context: &Context) {
-        let address = context.settings.address.as_deref();
-        let options = &context.settings.options;
-        let command = register(self.own, context.disk.id(), address, Some(&options.metadata));
-        let deadline = context.now().saturating_add(context.settings.options.timeout);
-        self.calls.proposals.push(Proposal::new(
-            None,
-            Kind::Register,
-            command,
-            context.now(),
-            deadline,
-        ));
     }
 }
