@@ -121,6 +121,20 @@ class Go(Build):
             **environment)
 
 
+class ReplacedGo(Go):
+    """Builds a copy of the program for etcd's raft 3.6 on raftcore, as a user of
+    `raftcore-replace` would."""
+
+    def make(self) -> None:
+        folder = OUT / "replaced"
+        shutil.rmtree(folder, ignore_errors=True)
+        for module in ("etcd36", "harness"):
+            shutil.copytree(HERE / "go" / module, folder / module)
+        run("make", "--silent", "lib")
+        run(str(ROOT / "bindings" / "go" / "replace"), cwd=folder / "etcd36")
+        run("go", "build", "-o", str(self.path), ".", cwd=folder / "etcd36")
+
+
 class Python(Build):
     """A benchmark program in `python/`. Its environment has the raftcore package from this checkout
     and the other Python Raft libraries."""
@@ -190,8 +204,12 @@ CONTENDERS = [
     Contender("raftcore-c", "libraftcore through raftcore.h", Gcc.of("raftcore-c"),
               workloads=frozenset(["W1", "W2", "W3", "W4", "W8"])),
     Contender("raftcore-go", "libraftcore through its Go module", GO),
-    Contender("raftcore-go-bytes", "the same, with messages as bytes", GO, ("form=bytes",),
-              frozenset(["W2", "W5"])),
+    Contender("raftcore-go-coalesce", "the same, with CoalesceAppends", GO, ("coalesce=1",),
+              frozenset(["W1", "W2"])),
+    Contender("raftcore-go-bytes", "the same, with CoalesceAppends and messages as bytes", GO,
+              ("coalesce=1", "form=bytes"), frozenset(["W2", "W5"])),
+    Contender("raftcore-replace-3.6", "the program of etcd-raft-3.6, after raftcore-replace",
+              ReplacedGo.of("etcd36-replaced"), workloads=frozenset(["W1", "W2"])),
     Contender("raft-rs", "raft 0.7.0, its MemStorage", RAFT_RS, workloads=WITH_GROWTH),
     Contender("raft-rs-best", "raft 0.7.0, a storage without lock or clone, and batch_append",
               RAFT_RS, ("storage=best", "batch_append=1"), frozenset(["W1", "W2", "W4"])),

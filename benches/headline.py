@@ -1,4 +1,4 @@
-"""README's picture of the host's speed, and the three sentences below it. Nothing is measured here.
+"""README's picture of the host's speed, and the sentences below it. Nothing is measured here.
 
 raftcore is compared with the best peer of the same language, each with its best form of calls."""
 
@@ -15,7 +15,8 @@ from tables import medians, number
 PICTURE = "docs/src/plots/host.svg"
 TEXT = """This is the host beside the best other library in C and in Go, in three processes on one
 machine that sync every write; each has its fastest calls, and the Go peers also get a batcher for
-writes ([conditions](docs/src/performance.md)). {ahead} {behind}"""
+writes ([conditions](docs/src/performance.md)). libraft is cowsql raft, formerly canonical/raft.
+{ahead} {behind}"""
 # For each language: its libraries, each with a pattern for the names of its contenders.
 LIBRARIES = {
     "C": {OURS: "raftcore-c*", "libraft": "libraft*"},
@@ -23,7 +24,11 @@ LIBRARIES = {
 }
 CORES = {
     "C": {OURS: "raftcore-c", "libraft": "c-raft*"},
-    "Go": {OURS: "raftcore-go", "etcd's raft 3.6": "etcd-raft-3.6", "etcd's raft 3.7": "etcd-raft"},
+    "Go": {
+        OURS: "raftcore-go-coalesce",
+        "etcd's raft 3.6": "etcd-raft-3.6",
+        "etcd's raft 3.7": "etcd-raft",
+    },
 }
 
 
@@ -45,7 +50,7 @@ WORDS = [
     ("One writer: latency", "with one writer"),
     ("256 writers", "with many writers"),
     ("256 readers, linearizable", "in reads"),
-    ("Failover after kill -9 of the leader", "in failover"),
+    ("Mean failover after kill -9 of the leader", "in failover"),
 ]
 SUBJECTS = [
     Subject(title, phrase, *column[1:])

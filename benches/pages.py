@@ -77,7 +77,7 @@ HOST_SECTIONS = {
     "failover under writes": (
         "Failover under writes",
         """The time from `kill -9` of the leader's process to the next acknowledged write on a
-        survivor, in {kills} kills. Each kill has a new cluster, and comes at a random moment while
+        survivor. Each kill has a new cluster, and comes at a random moment while
         the leader has 256 writes in flight. Then both survivors write. raftcore needs one call,
         which waits for the new leader. The peers refuse or lose a write while there is no leader,
         so their survivors try every millisecond. The machine stays up and closes the process's
@@ -91,8 +91,7 @@ HOST_SECTIONS = {
         All of them add a random time to the election timeout.
 
         In raftcore and its last release, most outages are near one of two values, 50 ms apart. The
-        median of a few kills can be either, so compare releases with more: `benches/host/run` has
-        the option `--kills`.""",
+        median can be either, however many kills there are, so compare the means.""",
     ),
     "failover at rest": (
         "Failover at rest",
@@ -102,7 +101,7 @@ HOST_SECTIONS = {
     ),
     "failover after the loss of a machine": (
         "Failover after the loss of a machine",
-        """The same as under writes, but the leader's process gets `SIGSTOP`, in {kills} losses. It
+        """The same as under writes, but the leader's process gets `SIGSTOP`. It
         falls silent, and no connection is closed or refused, so every library waits for its timer.
         Unlike with a lost machine, the kernel still acknowledges packets and accepts connections.
         The contenders' clusters start a second apart and overlap, and none is idle before its loss.
@@ -151,8 +150,7 @@ GROUPS = (
 write is acknowledged when a quorum has synced it. raftcore has its default options: the election
 timeout is 1 s.
 
-A "lone group" is a second cluster with one group. It takes turns with the first: {rounds} rounds of
-{seconds:g} s, each turn after a warm-up of half its length. Ratios are taken round by round.
+Each round follows a warm-up of half its length.
 [RESULTS-host.md](RESULTS-host.md) has the figures of one group.
 
 """
@@ -161,8 +159,7 @@ A "lone group" is a second cluster with one group. It takes turns with the first
 GROUPS_OF_DRAGONBOAT = """dragonboat v4 has the same election timeout, quiescence, and its default
 log Pebble: Tan allocates 64 MiB for each group. It runs alone, because its idle groups would take
 the others' CPU time. Its groups count as resting after {settle_dragonboat} s. Writes wake them
-before the kill, because quiesced groups do not notice a dead leader. It has no callbacks of writes.
-Its writes over many groups have 3 rounds of 2 s."""
+before the kill, because quiesced groups do not notice a dead leader. It has no callbacks of writes."""
 # For each table of the groups benchmark: its title, and a description of how it was measured.
 GROUPS_SECTIONS = {
     "groups": (
@@ -188,13 +185,16 @@ GROUPS_SECTIONS = {
     ),
     "writer": (
         "One writer beside resting groups",
-        "One write of 16 bytes at a time, on the leader of group 1.",
+        """One write of 16 bytes at a time, on the leader of group 1, in {rounds} rounds of
+        {seconds:g} s. The "lone group" is a second cluster with one group, which takes turns with
+        the first. The ratio is taken round by round.""",
     ),
     "spread": (
         "256 writes in flight over many groups",
         """Each process writes 16 bytes to the groups that it leads, and has their share of the 256
         callers. A caller moves to the next group after each write, so writes rarely share an entry.
-        The latencies are those of the slowest process.""",
+        There are {rounds} rounds of {spread_seconds:g} s. The latencies are those of the slowest
+        process.""",
     ),
     "local": (
         "Local reads",
@@ -265,7 +265,11 @@ CORE_ROWS = {
     "C": {"raftcore": ["raftcore-c"], "libraft 0.22, applying a round later": ["c-raft-0.22-late"]},
     "Go": {
         "raftcore, through etcd's API": ["raftcore-go"],
-        "raftcore, through [its API for bytes](go.md#messages-as-bytes)": ["raftcore-go-bytes"],
+        "raftcore, the same with `CoalesceAppends`": ["raftcore-go-coalesce"],
+        "raftcore, with that and [messages as bytes](go.md#messages-as-bytes)": [
+            "raftcore-go-bytes"
+        ],
+        "raftcore, through 3.6's API after `raftcore-replace`": ["raftcore-replace-3.6"],
         "etcd's raft 3.6": ["etcd-raft-3.6"],
         "etcd's raft 3.7": ["etcd-raft"],
     },
@@ -281,7 +285,7 @@ HOST_COLUMNS = [
     ("median latency of one writer", "ms", "one writer, 16 bytes", "p50", min),
     ("throughput of 256 writers", "writes/s", SMALL_WRITES, "rate", max),
     ("throughput of 256 readers", "reads/s", "256 reads in flight", "rate", max),
-    ("median outage after `kill -9` of the leader", "s", "failover under writes", "failover", min),
+    ("mean outage after `kill -9` of the leader", "s", "failover under writes", "failover", min),
 ]
 # The columns of the core's table. Each is (title, workload, variant).
 CORE_COLUMNS = [

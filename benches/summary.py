@@ -28,6 +28,8 @@ OF_HOST = [
 # the ratio in each variant of the workload, or None.
 OF_GO: dict[str, dict[str, list[float | None]]] = {
     "raftcore-go": {"W1": [], "W2": []},
+    "raftcore-go-coalesce": {"W1": [], "W2": []},
+    "raftcore-replace-3.6": {"W1": [], "W2": []},
     "raftcore-go-bytes": {"W2": [None, 0.75, 0.75], "W5": [1, 1, 1]},
 }
 # The figures in which this tree is compared with the last release, in each table that has them.
@@ -64,11 +66,6 @@ def of_release(tables: dict) -> Iterator[list[str]]:
 
 def of_groups(results: dict) -> Iterator[list[str]]:
     tables, many = results["tables"], results["settings"]["groups"]
-    spread = tables["spread"][f"raftcore, {many // 10:,} groups"]
-    yield [
-        f"256 writes over {many // 10:,} groups: rate / that of one group",
-        with_range([one["rate of lone"] for one in spread]),
-    ]
     [most] = tables["groups"][f"raftcore, {many * 10:,} groups"]
     yield [
         f"{many * 10:,} groups at rest: % of a core",

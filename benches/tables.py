@@ -21,12 +21,13 @@ COLUMNS = {
     "read_p99": "read: 99 %, ms",
     "write_p50": "write: median, ms",
     "write_p99": "write: 99 %, ms",
-    "failover": "median, s",
+    "kills": "kills",
+    "failover": "mean, s",
+    "failover p50": "median, s",
     "failover p90": "nine of ten within, s",
     "failover min": "fastest, s",
     "failover max": "slowest, s",
     "p50 of lone": "median / that of a lone group",
-    "rate of lone": "rate / that of a lone group",
     "opened": "open, s",
     "led": "all have leaders, s",
     "start cpu": "CPU until then, s",
@@ -48,7 +49,7 @@ COLUMNS = {
     "cpu_ms": "CPU, ms",
     "peak_mb": "peak memory, MB",
 }
-SHOWN_WITH_RANGE = {"rate", "p99", "p50 of lone", "rate of lone", "p50_us", "ratio"}
+SHOWN_WITH_RANGE = {"rate", "p99", "p50 of lone", "p50_us", "ratio"}
 SHOWN_WITH_RANGE |= {"read_p99", "write_p99"}
 HIDDEN_IF_ZERO = {"fails", "awake", "workers"}
 

@@ -42,7 +42,7 @@ SETTINGS = dict.fromkeys(
         "compared",
         "entries",
         "openings",
-        "kills",
+        "spread_seconds",
         "idle_seconds",
         "write_rate",
         "read_rate",
@@ -57,7 +57,9 @@ def of_workloads(names: list[str]) -> dict:
         "raft-rs": 90.0,
         "raft-rs-best": 70.0,
         "raftcore-go": 300.0,
+        "raftcore-go-coalesce": 250.0,
         "raftcore-go-bytes": 100.0,
+        "raftcore-replace-3.6": 640.0,
         "etcd-raft-3.6": 400.0,
         "etcd-raft": 200.0,
         "raftcore-c": 66.0,
@@ -129,7 +131,7 @@ def whole_run() -> record.Run:
         "failover after the loss of a machine": kills,
         **of_slow_disk(RELEASE),
     }
-    group = [{"rate": 777, "rate of lone": 0.2, "rest cpu": 0.5, "rested": 7, "awake": 0}]
+    group = [{"rate": 777, "rest cpu": 0.5, "rested": 7, "awake": 0}]
     groups = {"raftcore, 1,000 groups": group, "raftcore, 100,000 groups": group}
     tables = {
         "host": host_tables,
@@ -241,7 +243,9 @@ class Pages(unittest.TestCase):
             r"C .*raftcore.*\b500 reads/s.*\b0\.2 s",
             r"libraft.*\b600 writes/s.* 2\.9 s",
             r"Go.*raftcore.* 1,000 writes/s",
-            r"for bytes.*\b100 ns",
+            r"with `CoalesceAppends`.*\b250 ns",
+            r"as bytes.*\b100 ns",
+            r"after `raftcore-replace`.*\b640 ns",
             r"raft 3\.6.* 400 ns",
             r"raft 3\.7.*\b200 ns",
         ):

@@ -25,6 +25,10 @@ CONTENDERS = {
     AT_REST: ["raftcore", *OTHERS],
     LOST_MACHINE: ["raftcore", *OTHERS],
 }
+# After a kill, raftcore's outage is near one of two values that are about equally likely. The
+# median can be either after any number of kills, so the tables lead with the mean. That needs this
+# many times the kills of a peer.
+MORE_KILLS = 5
 # Without pre-vote, libraft's first election ends in a split vote.
 LOSS_OPTIONS = {"libraft": ["-pre-vote"]}
 # The time between the starts of the clusters that lose a machine.
@@ -120,7 +124,9 @@ def one_round(rows: Sequence[Row], folder: Path) -> dict[Row, Figures]:
 def summarise(kills: Sequence[Figures]) -> Figures:
     seconds = sorted(one["seconds"] for one in kills)
     return {
-        "failover": statistics.median(seconds),
+        "kills": len(seconds),
+        "failover": statistics.mean(seconds),
+        "failover p50": statistics.median(seconds),
         "failover p90": seconds[math.ceil(len(seconds) * 9 / 10) - 1],
         "failover min": seconds[0],
         "failover max": seconds[-1],
@@ -134,12 +140,22 @@ def rows_of(workload: str, names: Collection[str]) -> list[Row]:
     return [(table, name) for table in tables for name in CONTENDERS[table] if name in names]
 
 
+def kills_of(row: Row, kills: int) -> int:
+    """How often the leader of a row is killed, if a peer's is killed `kills` times."""
+    table, name = row
+    is_ours = name == RELEASE or name.startswith("raftcore")
+    return kills * MORE_KILLS if is_ours and table != LOST_MACHINE else kills
+
+
 def measure(results: Results, rows: Sequence[Row], folder: Path, kills: int) -> None:
-    results.settings |= {"kills": kills, "idle_seconds": IDLE_SECONDS[0]}
-    rounds = [one_round(rows, folder) for _ in range(kills)]
-    for table, name in rows:
+    results.settings |= {"idle_seconds": IDLE_SECONDS[0]}
+    found: dict[Row, list[Figures]] = {row: [] for row in rows}
+    while unfinished := [row for row in rows if len(found[row]) < kills_of(row, kills)]:
+        for row, figures in one_round(unfinished, folder).items():
+            found[row].append(figures)
+    for (table, name), figures in found.items():
         label = f"release {name}" if name == RELEASE else name
-        results.add(table, label, [summarise([found[table, name] for found in rounds])])
+        results.add(table, label, [summarise(figures)])
     for table in CONTENDERS:
         if table in results.tables:
             results.show(table)

@@ -97,6 +97,7 @@ class Run:
         self.rows, self.folder, self.many = set(rows), folder, many
         self.rounds, self.seconds = rounds, seconds
         self.slow_seconds, self.rest_seconds = 3 * seconds, 10 * seconds
+        self.spread_seconds = 2 * seconds
         self.ports = itertools.count(7500, 10)
         self.results = Results(
             {
@@ -105,6 +106,7 @@ class Run:
                 "seconds": seconds,
                 "slow_seconds": self.slow_seconds,
                 "rest_seconds": self.rest_seconds,
+                "spread_seconds": self.spread_seconds,
                 "rest_limit": REST_LIMIT_SECONDS,
                 "settle": SETTLE_SECONDS[OURS],
                 "settle_dragonboat": SETTLE_SECONDS[DRAGONBOAT],
@@ -153,14 +155,17 @@ class Run:
             shown = {key: found[key] for key in ("p50", "p99", "fails")}
             self.results.add("slow", f"{cluster.label}: slow {kind}", [shown])
 
+    def spread(self, cluster: Groups) -> None:
+        found = take_turns({"": cluster.spread}, self.rounds, self.spread_seconds)
+        self.results.add("spread", cluster.label, found[""])
+
     def kill(self, cluster: Groups) -> None:
         self.results.add("groups", cluster.label, [cluster.kill()])
 
     def few_groups(self) -> None:
         with self.groups(OURS, self.many // 10) as cluster:
             if "spread" in self.rows:
-                with self.groups(OURS, 1) as lone:
-                    self.compare("spread", "rate", {it.label: it.spread for it in (cluster, lone)})
+                self.spread(cluster)
             if "slow" in self.rows:
                 cluster.settle()
                 self.slow(cluster, ["apply", "read", "callback"])
@@ -211,10 +216,8 @@ class Run:
             if "slow" in self.rows:
                 self.slow(cluster, ["apply", "read"])
             # The "kill" measurement also needs the "spread" workload, which writes to all groups:
-            # it wakes the idle groups before a member is killed. Each write takes hundreds of
-            # milliseconds.
+            # it wakes the idle groups before a member is killed.
             if {"spread", "kill"} & self.rows:
-                found = take_turns({"": cluster.spread}, rounds=3, seconds=2)
-                self.results.add("spread", cluster.label, found[""])
+                self.spread(cluster)
             if "kill" in self.rows:
                 self.kill(cluster)

@@ -2,6 +2,7 @@
 """Tests how the host's benchmarks aggregate their figures, that they report failed calls, and that
 the slow disk delays syncs and nothing else."""
 
+import itertools
 import os
 import signal
 import subprocess
@@ -81,8 +82,8 @@ class Figures(unittest.TestCase):
 
     def test_many_group_row_includes_ratio_to_single_group_run_and_its_failures(self) -> None:
         run = Run([], Path(), many=20, rounds=3, seconds=1)
-        run.compare("spread", "rate", {"many": turn_with(), "lone": turn_with(calls=400, fails=1)})
-        [(label, rounds)] = run.results.tables["spread"].items()
+        run.compare("writer", "rate", {"many": turn_with(), "lone": turn_with(calls=400, fails=1)})
+        [(label, rounds)] = run.results.tables["writer"].items()
         found = medians(rounds)
         self.assertEqual((label, found["rate of lone"], found["fails"]), ("many", 0.25, 3))
 
@@ -121,6 +122,21 @@ class Figures(unittest.TestCase):
     def test_nine_of_ten_failovers_are_within_the_second_slowest(self) -> None:
         found = failover.summarise([{"seconds": n, "fails": n == 3} for n in range(10, 0, -1)])
         self.assertEqual((found["failover"], found["failover p90"], found["fails"]), (5.5, 9, 1))
+
+    def test_failover_is_the_mean_of_more_kills_for_raftcore_than_for_a_peer(self) -> None:
+        outages = itertools.cycle([0.025] * 3 + [0.075] * 2)
+
+        def one_round(rows, _):
+            return dict.fromkeys(rows, {"seconds": next(outages), "fails": 0})
+
+        results = Results({})
+        with mock.patch("failover.one_round", one_round), mock.patch.object(results, "show"):
+            failover.measure(results, failover.rows_of("", ["raftcore", "libraft"]), Path(), 2)
+        kills = [line[0]["kills"] for lines in results.tables.values() for line in lines.values()]
+        self.assertEqual(kills, [10, 2, 10, 2, 2, 2])
+        [ours] = results.tables[failover.UNDER_WRITES]["raftcore"]
+        self.assertAlmostEqual(ours["failover"], 0.045)
+        self.assertEqual(ours["failover p50"], 0.025)
 
     def test_a_workload_selects_the_tables_of_failover_by_their_titles(self) -> None:
         rows = failover.rows_of("loss of a machine", ["libraft", "raftcore-c"])

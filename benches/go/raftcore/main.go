@@ -38,8 +38,8 @@ func start(id uint64, setup harness.Setup) *member {
 		ID: id, ElectionTick: setup.ElectionTicks, HeartbeatTick: setup.HeartbeatTicks,
 		Storage: store, MaxSizePerMsg: setup.MaxMessageBytes,
 		MaxCommittedSizePerReady: math.MaxUint64, MaxInflightMsgs: setup.MaxInflight,
-		CheckQuorum: setup.Lease,
-		Logger:      quiet{&raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}},
+		CheckQuorum: setup.Lease, CoalesceAppends: slices.Contains(os.Args, "coalesce=1"),
+		Logger: quiet{&raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}},
 	}
 	if setup.Lease {
 		config.ReadOnlyOption = raft.ReadOnlyLeaseBased
