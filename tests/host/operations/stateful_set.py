@@ -26,8 +26,8 @@ def fetch(address: str, method: str, path: str, body: str = "") -> str:
 
 
 def section(heading: str) -> str:
-    """Returns the text under a heading of the guide's deployment page."""
-    page = (ROOT / "docs/src/deployment.md").read_text().replace("\\\n", "")
+    """Returns the text under a heading of the guide's page on Kubernetes."""
+    page = (ROOT / "docs/src/kubernetes.md").read_text().replace("\\\n", "")
     return page.split(f"# {heading}\n")[1].split("\n#")[0]
 
 
@@ -169,7 +169,7 @@ class StatefulSet(Case):
             self.give_list(host, self.applied_list)
 
     def follow(self, heading: str, node: str = "") -> None:
-        """Runs the commands under a heading of the guide's deployment page."""
+        """Runs the commands under a heading of the guide's page on Kubernetes."""
         for block in re.findall(r"(?s)```sh\n(.*?)```", section(heading)):
             for line in block.splitlines():
                 self.play(line.replace("NODE", node))
