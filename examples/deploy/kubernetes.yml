@@ -1,5 +1,5 @@
 # Three members of examples/host/store-axum, for Kubernetes 1.32 or later.
-# docs/src/deployment.md has the steps.
+# docs/src/kubernetes.md has the steps.
 #
 # The list of hosts is in members.yml. Keep it out of this file, and out of the same Helm release:
 # if a shorter list and fewer `replicas` are applied together, the pods stop before the list reaches

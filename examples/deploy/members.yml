@@ -1,4 +1,4 @@
-# The list of hosts for kubernetes.yml. docs/src/deployment.md has the steps.
+# The list of hosts for kubernetes.yml. docs/src/kubernetes.md has the steps.
 #
 # The list has a file of its own, because a shorter list must reach the pods before `replicas` is
 # lowered. If both are applied together, as by one Helm release or `kubectl apply -f FOLDER`, the

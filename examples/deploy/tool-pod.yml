@@ -1,5 +1,5 @@
 # A pod that mounts one host's volume. Use it to run the `raftcore` command-line tool while the
-# StatefulSet of kubernetes.yml is scaled to zero. docs/src/deployment.md has the steps.
+# StatefulSet of kubernetes.yml is scaled to zero. docs/src/kubernetes.md has the steps.
 apiVersion: v1
 kind: Pod
 metadata:
