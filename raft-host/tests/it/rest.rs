@@ -40,6 +40,18 @@ fn idle_resting_groups_send_no_messages_and_write_nothing_to_disk() {
 }
 
 #[test]
+fn a_group_rests_at_the_first_tick_that_follows_an_idle_one() {
+    let mut engines = Engines::founded(3);
+    for host in 1..=3 {
+        engines.run_until(Engines::rests);
+        engines.write(host, "x");
+        assert!(!engines.rests());
+        let took = engines.run_until(Engines::rests);
+        assert!((TICK..=2 * TICK).contains(&took), "{took:?}");
+    }
+}
+
+#[test]
 fn a_call_on_any_member_wakes_an_idle_group_which_then_becomes_idle_again() {
     let cluster = Cluster::founded(&[1, 2, 3]);
     for (host, list) in [(1, "a x"), (2, "a x x"), (3, "a x x x")] {
