@@ -23,7 +23,6 @@ def check_deadline(deadline: int, at: raftcore.At) -> None:
     # ANCHOR_END: deadline
 
 
-# ANCHOR: machine
 class Guestbook(raftcore.StateMachine):
     def __init__(self) -> None:
         self.names: list[str] = []
@@ -40,7 +39,6 @@ class Guestbook(raftcore.StateMachine):
     def starting_with(self, prefix: str) -> list[str]:
         return [name for name in self.names if name.startswith(prefix)]
 
-    # ANCHOR_END: machine
     def save(self) -> list[str]:
         return self.names
 
