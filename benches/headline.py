@@ -14,9 +14,9 @@ from tables import medians, number
 
 PICTURE = "docs/src/plots/host.svg"
 TEXT = """This is the host beside the best other library in C and in Go, in three processes on one
-machine that sync every write; each has its fastest calls, and the Go peers also get a batcher for
-writes ([conditions](docs/src/performance.md)). libraft is cowsql raft, formerly canonical/raft.
-{ahead} {behind}"""
+machine that sync every write; each has its fastest calls and options, and the Go peers also get a
+batcher for writes ([conditions](docs/src/performance.md)). libraft is cowsql raft, formerly
+canonical/raft. {ahead} {behind}"""
 # For each language: its libraries, each with a pattern for the names of its contenders.
 LIBRARIES = {
     "C": {OURS: "raftcore-c*", "libraft": "libraft*"},

@@ -91,7 +91,8 @@ HOST_SECTIONS = {
         All of them add a random time to the election timeout.
 
         In raftcore and its last release, most outages are near one of two values, 50 ms apart. The
-        median can be either, however many kills there are, so compare the means.""",
+        median can be either, however many kills there are, so compare the means. They get more
+        kills than the peers, whose clusters do not run beside the further ones.""",
     ),
     "failover at rest": (
         "Failover at rest",

@@ -93,6 +93,8 @@ class Faults(Ledger):
         self.check()
         self.assertTrue(self.has_seen)
         patterns = re.findall(r"`(raftcore [^`]+)`", self.row())
+        if "host-members.md#replace-a-lost-disk" in self.row():
+            patterns.append("raftcore members add FOLDER HOST ADDRESS --wait")
         self.assertTrue(patterns, "this fault's troubleshooting row has no `raftcore` command")
         for pattern in patterns:
             was_run = any(is_instance(command, pattern.split()) for command in self.commands)

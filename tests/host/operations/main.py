@@ -23,6 +23,7 @@ MODULES = (
     "lifetime",
     "founders",
     "deployment",
+    "by_hand",
     "faults",
     "advice",
     "differing",
