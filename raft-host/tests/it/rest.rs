@@ -40,14 +40,16 @@ fn idle_resting_groups_send_no_messages_and_write_nothing_to_disk() {
 }
 
 #[test]
-fn a_group_rests_at_the_first_tick_that_follows_an_idle_one() {
+fn a_leader_rests_within_two_ticks_of_a_write_on_any_member() {
     let mut engines = Engines::founded(3);
+    let leader = engines.status(1).leader.unwrap();
     for host in 1..=3 {
         engines.run_until(Engines::rests);
         engines.write(host, "x");
-        assert!(!engines.rests());
-        let took = engines.run_until(Engines::rests);
-        assert!((TICK..=2 * TICK).contains(&took), "{took:?}");
+        engines.run(TICK);
+        assert!(!engines.status(leader).is_resting);
+        engines.run(TICK);
+        assert!(engines.status(leader).is_resting);
     }
 }
 
