@@ -158,10 +158,11 @@ Each round follows a warm-up of half its length.
     + CALLS
 )
 GROUPS_OF_DRAGONBOAT = """dragonboat v4 has the same election timeout, quiescence, and its default
-log Pebble: Tan allocates 64 MiB for each group. It runs alone, because its idle groups would take
-the others' CPU time. Its groups count as resting after {settle_dragonboat} s. Writes wake them
-before the kill, because quiesced groups do not notice a dead leader. It has no callbacks of
-writes."""
+log Pebble: Tan allocates 64 MiB for each group. It has two log shards, and two workers each to
+step, commit and apply, which measured better than one or the default 16. It runs alone, because its
+idle groups would take the others' CPU time. Its groups count as resting after {settle_dragonboat}
+s. Writes wake them before the kill, because quiesced groups do not notice a dead leader. It has no
+callbacks of writes."""
 # For each table of the groups benchmark: its title, and a description of how it was measured.
 GROUPS_SECTIONS = {
     "groups": (

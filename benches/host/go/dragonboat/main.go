@@ -64,9 +64,16 @@ func (n *node) start(folder string) (err error) {
 	options := config.NodeHostConfig{
 		NodeHostDir: folder, RTTMillisecond: 100, RaftAddress: n.address(n.id),
 	}
-	// The log store Tan allocates 64 MiB of disk for each group. With many groups, keep
-	// dragonboat's default store, Pebble.
-	if !n.hasMany {
+	if n.hasMany {
+		// The log store Tan allocates 64 MiB of disk for each group, so keep the default, Pebble.
+		// With 1,000 groups on two cores, two workers and log shards measure as well as four, and
+		// better than one or the default 16. With one, a slow Update would also stall all groups.
+		options.Expert.Engine = config.EngineConfig{
+			ExecShards: 2, CommitShards: 2, ApplyShards: 2, SnapshotShards: 1, CloseShards: 1,
+		}
+		options.Expert.LogDB = config.GetDefaultLogDBConfig()
+		options.Expert.LogDB.Shards = 2
+	} else {
 		options.Expert.LogDBFactory = tan.Factory
 		// One group needs only one worker of each kind.
 		options.Expert.Engine = config.EngineConfig{
