@@ -272,7 +272,9 @@ CORE_ROWS = {
         "raftcore, with that and [messages as bytes](go.md#messages-as-bytes)": [
             "raftcore-go-bytes"
         ],
-        "raftcore, through 3.6's API after `raftcore-replace`": ["raftcore-replace-3.6"],
+        "raftcore, after `raftcore-replace` of 3.6, with a `Storage` of your own": [
+            "raftcore-replace-3.6"
+        ],
         "etcd's raft 3.6": ["etcd-raft-3.6"],
         "etcd's raft 3.7": ["etcd-raft"],
     },
