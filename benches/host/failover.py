@@ -153,9 +153,9 @@ def measure(results: Results, rows: Sequence[Row], folder: Path, kills: int) -> 
     while unfinished := [row for row in rows if len(found[row]) < kills_of(row, kills)]:
         for row, figures in one_round(unfinished, folder).items():
             found[row].append(figures)
-    for (table, name), figures in found.items():
+    for (table, name), rounds in found.items():
         label = f"release {name}" if name == RELEASE else name
-        results.add(table, label, [summarise(figures)])
+        results.add(table, label, [summarise(rounds)])
     for table in CONTENDERS:
         if table in results.tables:
             results.show(table)

@@ -126,8 +126,9 @@ class Figures(unittest.TestCase):
     def test_failover_is_the_mean_of_more_kills_for_raftcore_than_for_a_peer(self) -> None:
         outages = itertools.cycle([0.025] * 3 + [0.075] * 2)
 
-        def one_round(rows, _):
-            return dict.fromkeys(rows, {"seconds": next(outages), "fails": 0})
+        def one_round(rows: list[failover.Row], _: Path) -> dict[failover.Row, dict[str, float]]:
+            seconds = next(outages)
+            return {row: {"seconds": seconds, "fails": 0} for row in rows}
 
         results = Results({})
         with mock.patch("failover.one_round", one_round), mock.patch.object(results, "show"):

@@ -13,7 +13,7 @@ def command_of(heading: str) -> str:
     """Returns the command in the code block under a heading of the page."""
     section = PAGE.read_text().split(f"# {heading}\n")[1].split("\n#")[0]
     [command] = re.findall(r"```sh\n\s*(.*)\n\s*```", section)
-    return command
+    return str(command)
 
 
 class ByHand(Ledger):
