@@ -92,7 +92,7 @@ HOST_SECTIONS = {
 
         In raftcore and its last release, most outages are near one of two values, 50 ms apart. The
         median can be either, however many kills there are, so compare the means. They get more
-        kills than the peers, whose clusters do not run beside the further ones.""",
+        kills than the peers, which do not run during the additional kills.""",
     ),
     "failover at rest": (
         "Failover at rest",
@@ -267,7 +267,7 @@ CORE_ROWS = {
     },
     "C": {"raftcore": ["raftcore-c"], "libraft 0.22, applying a round later": ["c-raft-0.22-late"]},
     "Go": {
-        "raftcore, through etcd's API": ["raftcore-go"],
+        "raftcore, through etcd's API, with a `MemoryStorage`": ["raftcore-go"],
         "raftcore, the same with `CoalesceAppends`": ["raftcore-go-coalesce"],
         "raftcore, with that and [messages as bytes](go.md#messages-as-bytes)": [
             "raftcore-go-bytes"
