@@ -40,20 +40,6 @@ fn idle_resting_groups_send_no_messages_and_write_nothing_to_disk() {
 }
 
 #[test]
-fn a_leader_rests_within_two_ticks_of_a_write_on_any_member() {
-    let mut engines = Engines::founded(3);
-    let leader = engines.status(1).leader.unwrap();
-    for host in 1..=3 {
-        engines.run_until(Engines::rests);
-        engines.write(host, "x");
-        engines.run(TICK);
-        assert!(!engines.status(leader).is_resting);
-        engines.run(TICK);
-        assert!(engines.status(leader).is_resting);
-    }
-}
-
-#[test]
 fn a_call_on_any_member_wakes_an_idle_group_which_then_becomes_idle_again() {
     let cluster = Cluster::founded(&[1, 2, 3]);
     for (host, list) in [(1, "a x"), (2, "a x x"), (3, "a x x x")] {

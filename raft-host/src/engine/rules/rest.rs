@@ -27,9 +27,10 @@ use crate::engine::ids::{MemberId, Route};
 use crate::engine::state::members::Member;
 use crate::types::status::Health;
 
-/// An awake follower that has received no heartbeat for this many ticks asks the leader for
+/// After this many idle ticks, a leader rests (stops sending heartbeats). Also used by followers:
+/// an awake follower that has received no heartbeat for this many ticks asks the leader for
 /// heartbeats.
-const SILENT_TICKS: u32 = 3;
+const QUIET_TICKS: u32 = 3;
 /// When the followers of an idle group lose their leader, their election timeouts are set this many
 /// ticks apart, to avoid a split vote.
 const TICKS_BETWEEN_CANDIDATES: u32 = 4;
@@ -75,7 +76,7 @@ impl Rest {
     /// heartbeats are both late. With a time limit, followers would keep requesting heartbeats that
     /// are merely late, and these requests would keep all groups awake.
     const fn has_missed_heartbeats(&self) -> bool {
-        self.silent_ticks >= SILENT_TICKS
+        self.silent_ticks >= QUIET_TICKS
     }
 
     /// Whether a follower has had no message from its leader for an election timeout. The Raft
@@ -184,7 +185,7 @@ impl Rest {
         }
         self.silent_ticks = self.silent_ticks.saturating_add(1);
         let quiet = context.now().saturating_sub(self.since);
-        let is_missing = quiet >= context.tick() * SILENT_TICKS && self.has_missed_heartbeats();
+        let is_missing = quiet >= context.tick() * QUIET_TICKS && self.has_missed_heartbeats();
         let is_long = quiet >= context.election_timeout() * 2;
         is_missing.then_some(Silence::AskForHeartbeats { leader: leader?, is_long })
     }
@@ -200,10 +201,8 @@ impl Rest {
     }
 
     /// Whether an awake leader has had no work for long enough to try [`Self::begin_if_idle`].
-    /// One tick is enough: the next append wakes the followers anyway, while each tick of an awake
-    /// group costs a round of heartbeats.
     pub(crate) fn is_quiet(&self, context: &Context) -> bool {
-        !self.is_resting && context.now() >= self.since + context.tick()
+        !self.is_resting && context.now() >= self.since + context.tick() * QUIET_TICKS
     }
 
     /// On a quiet leader: begins to rest if the Raft node and the members need no ticks. Returns
