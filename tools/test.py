@@ -19,6 +19,7 @@ report ends with the skipped checks, the failed parts, and `N passed, N failed`.
 
 import argparse
 import os
+import platform
 import random
 import re
 import signal
@@ -177,6 +178,13 @@ def run(jobs: list[Job], cores: int) -> Iterator[tuple[Job, bool]]:
             one.stop()
 
 
+def processor() -> str:
+    """Returns the processor's name, because the duration of a run depends mostly on it."""
+    info = Path("/proc/cpuinfo")
+    found = re.search(r"^model name\s*: (.*)", info.read_text() if info.exists() else "", re.M)
+    return found[1] if found else platform.machine()
+
+
 def summarize(results: list[tuple[Job, bool]]) -> None:
     for job, _ in results:
         skipped = (found[0] for line in job.printed() if (found := SKIPPED.search(line)))
@@ -276,7 +284,9 @@ def main() -> int:
           f"minutes. The logs are in {LOGS.relative_to(ROOT)}.", flush=True)
     started = time.monotonic()
     results = list(run(jobs, cores))
-    print(f"  {'':<{NAME_WIDTH}} {time.monotonic() - started:14.1f} s in all")
+    seconds, times = time.monotonic() - started, os.times()
+    cpu_seconds = times.children_user + times.children_system
+    print(f"  {'in all':<{NAME_WIDTH}} {seconds:14.1f} s  {cpu_seconds:6.1f} s CPU  {processor()}")
     summarize(results)
     return 0 if all(passed for _, passed in results) else 1
 
