@@ -165,17 +165,20 @@ fn an_idle_leader_steps_down_when_it_loses_its_majority() {
 /// The guide's steps for a lost disk wait this long before they ask a member for its leader.
 #[test]
 fn ten_election_timeouts_after_a_majority_went_silent_no_member_shows_a_leader() {
-    let mut engines = Engines::founded(5);
-    engines.run_until(Engines::rests);
-    let leaders = |engines: &Engines| [1, 2].map(|host| engines.status(host).leader);
-    assert_eq!(leaders(&engines), [Some(1); 2]);
-    for silent in 3..=5 {
-        engines.hold(silent, 1, true);
-        engines.hold(silent, 2, true);
-        engines.parted.extend([[silent, 1], [silent, 2]]);
+    for (survivors, silent) in [([1, 2], [3, 4, 5]), ([4, 5], [1, 2, 3])] {
+        let mut engines = Engines::founded(5);
+        engines.run_until(Engines::rests);
+        let leaders = |engines: &Engines| survivors.map(|host| engines.status(host).leader);
+        assert_eq!(leaders(&engines), [Some(1); 2]);
+        for from in silent {
+            for to in survivors {
+                engines.hold(from, to, true);
+                engines.parted.push([from, to]);
+            }
+        }
+        engines.run(10 * ELECTION_TIMEOUT);
+        assert_eq!(leaders(&engines), [None; 2], "{survivors:?}");
     }
-    engines.run(10 * ELECTION_TIMEOUT);
-    assert_eq!(leaders(&engines), [None; 2]);
 }
 
 #[test]
