@@ -326,7 +326,7 @@ pub(crate) mod allowed {
     /// A group may stop on a host whose folder, database or `members` the operator has changed,
     /// until it next serves a call there. So may an empty founder of a restored or second cluster.
     ///
-    /// > host-members.md: A founder's own status shows the group as stopped
+    /// > host-members.md: Its own status may say `stopped`
     /// > host-guarantees.md: An old copy of a folder is put back. | The host stops
     /// > host-guarantees.md: Founders have different `members`. | They warn, and the group does not
     /// > start.
