@@ -178,15 +178,18 @@ def generated(_):
 @pytest.mark.parametrize(
     ("kind", "message"),
     [
-        (freezing(Jobs), "implement `save_to`, or a `state_digest` that returns bytes"),
-        (freezing(raft.ReplicatedObject), "implement `save_to`"),
+        (freezing(Jobs, fail), "implement `save_to`, or a `state_digest` that returns bytes"),
+        (freezing(raft.ReplicatedObject, fail), "implement `save_to`"),
         (freezing(Digested, awaited), "cannot be `async def`"),
         (freezing(Digested, generated), "contains `yield`"),
     ],
 )
-def test_class_whose_copy_cannot_work_is_refused(tmp_path, kind, message):
-    with pytest.raises(TypeError, match=message), groups_of(tmp_path, kind()):
-        pass
+def test_method_that_cannot_work_is_ignored_with_a_warning(tmp_path, caplog, kind, message):
+    with groups_of(tmp_path, kind(), kind.__base__()) as (group, _):
+        found = group.verify(timeout=120)
+    assert (found.differing, found.silent) == ((), ())
+    assert caplog.text.count("freeze_digest is never called") == 1
+    assert message in caplog.text and "on purpose" not in caplog.text
 
 
 @pytest.mark.parametrize(

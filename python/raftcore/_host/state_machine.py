@@ -161,9 +161,9 @@ class StateMachine:
 
         Return a function that writes to a file the bytes that `state_digest` would return now, or
         else those that `save_to` would write. So the class needs `save_to`, or a `state_digest`
-        that returns `bytes`; one with neither method is refused. Without `state_digest`, you can
-        return `self.freeze()`. The host never does that by itself. Return None to let commands wait
-        for this digest.
+        that returns `bytes`. With neither, the host warns, and never calls this method. Without
+        `state_digest`, you can return `self.freeze()`. The host never does that by itself. Return
+        None to let commands wait for this digest.
 
         16 copies can be alive beside the snapshot's, so this method suits only copies that share
         memory with the state. Writes to the file raise OSError once the digest is not needed any
@@ -228,8 +228,20 @@ def has_timers(machine: StateMachine) -> bool:
 
 
 def has_freeze_digest(machine: StateMachine) -> bool:
-    """Whether the state machine implements `freeze_digest`. An application that predates this
-    method may use its name for data, a replicated method, or a method that needs arguments."""
+    """Whether the host calls `freeze_digest`. If the method cannot work, log a warning instead of
+    raising: an application that predates it may have an unrelated method of that name."""
+    if not _defines_freeze_digest(machine):
+        return False
+    try:
+        _check_freeze_digest(machine)
+    except TypeError as error:
+        log_warning(f"{type(machine).__qualname__}.freeze_digest is never called, because {error}")
+        return False
+    return True
+
+
+def _defines_freeze_digest(machine: StateMachine) -> bool:
+    """False also if the name is used for data, a replicated method, or one that needs arguments."""
     if not overrides(machine, "freeze_digest"):
         return False
     if "freeze_digest" in vars(machine):
@@ -238,6 +250,19 @@ def has_freeze_digest(machine: StateMachine) -> bool:
     if isinstance(method, FunctionType):
         return method.__code__.co_argcount - len(method.__defaults__ or ()) <= 1
     return callable(method)
+
+
+def _check_freeze_digest(machine: StateMachine) -> None:
+    if machine._raftcore_is_sqlite:
+        raise TypeError("a Database takes its own copies")
+    check_not_async("it", machine.freeze_digest)
+    check_not_generator("it", machine.freeze_digest)
+    # The digest of what `save` returns has a private format, which no program can write.
+    if type(machine).save_to is StateMachine.save_to and not overrides(machine, "state_digest"):
+        raise TypeError(
+            "the class does not define the bytes that members compare: implement `save_to`, or a "
+            "`state_digest` that returns bytes"
+        )
 
 
 def log_failure(error: BaseException, text: str = "the state machine failed") -> None:
@@ -326,20 +351,3 @@ def check(machine: object) -> None:
         # `freeze` written as a generator only makes the snapshot fail, and loses no data.
         if name not in ("save", "save_to", "freeze"):
             check_not_generator(f"{kind.__qualname__}.{name}", getattr(machine, name))
-    if has_freeze_digest(machine):
-        _check_freeze_digest(machine)
-
-
-def _check_freeze_digest(machine: StateMachine) -> None:
-    name = f"{type(machine).__qualname__}.freeze_digest"
-    if machine._raftcore_is_sqlite:
-        log_warning(f"{name} is never called, because a Database takes its own copies")
-        return
-    check_not_async(name, machine.freeze_digest)
-    check_not_generator(name, machine.freeze_digest)
-    # The digest of what `save` returns has a private format, which no program can write.
-    if type(machine).save_to is StateMachine.save_to and not overrides(machine, "state_digest"):
-        raise TypeError(
-            f"{name} must write the bytes that members compare, but the class does not define "
-            "them: implement `save_to`, or a `state_digest` that returns bytes"
-        )
