@@ -11,7 +11,7 @@ use raftcore_log::{GroupStorage, SnapshotReader, SnapshotWriter};
 use super::failure::{Failure, guarded};
 use super::ids::{ConnectionId, GroupId};
 use super::machine::digest::{self, Digested, Order};
-use super::machine::{FrozenState, Machine, Method, Output, Save, Saved, Task, Versions};
+use super::machine::{Machine, Method, Output, Save, Saved, Task, Versions};
 use super::sync_job::SyncJob;
 use crate::types::state_machine::Frozen;
 
@@ -39,7 +39,7 @@ pub(super) enum Work {
     /// Writes a snapshot from a point-in-time copy of the state, while commands are still applied.
     SaveCopy {
         save: Box<Save>,
-        copy: FrozenState,
+        copy: Frozen,
     },
     /// Computes a digest from a point-in-time copy of the state, while commands are still applied.
     DigestCopy {
@@ -176,9 +176,11 @@ impl Job {
                 let output = machine.run(task, versions);
                 Finished::Called { group, machine, output }
             }
+            // A copy is not read back, because decoding would run beside the commands. A
+            // `Deserialize` that sets a static, such as the next id, would undo their work.
             Work::SaveCopy { save, copy } => Finished::CopySaved {
                 group: GroupId(save.storage.id()),
-                saved: save.write(copy.write, copy.check),
+                saved: save.write(copy, None),
             },
             Work::DigestCopy { group, order, copy } => {
                 Finished::CopyDigested { group, digest: digest::of(&order, copy) }

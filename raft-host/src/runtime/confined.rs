@@ -3,7 +3,6 @@
 //! drops them in many places: when it refuses a call, on a timeout, and at shutdown.
 
 use std::io::{self, Read, Write};
-use std::thread;
 use std::time::Duration;
 
 use super::Link;
@@ -155,13 +154,8 @@ impl StateMachine for Confined<Box<dyn StateMachine>> {
         self.get().may_prune_timers()
     }
 
-    /// The check builds and drops a state, which only this thread may do. It skips frozen copies.
     fn snapshot_check(&self) -> Option<SnapshotCheck> {
-        let check = self.get().snapshot_check()?;
-        let own = thread::current().id();
-        Some(Box::new(
-            move |bytes| if thread::current().id() == own { check(bytes) } else { Ok(()) },
-        ))
+        self.get().snapshot_check()
     }
 
     fn run_read_function(&self, read: Box<dyn FnOnce() + Send>) {

@@ -217,7 +217,7 @@ pub trait StateMachine: Send {
     }
 
     /// For typed state machines: a function that fails if `restore` could not read a snapshot. The
-    /// host calls it before it stores a snapshot, unless that is large.
+    /// host calls it before it stores what `save` has written, unless that is large.
     #[doc(hidden)]
     fn snapshot_check(&self) -> Option<SnapshotCheck> {
         None
@@ -235,7 +235,7 @@ pub trait StateMachine: Send {
 /// thread calls the function to write a snapshot or a digest.
 pub type Frozen = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 
-/// Decodes the bytes that `save` or a frozen copy has written, without touching the state machine.
+/// Decodes the bytes that `save` has written, without touching the state machine.
 pub(crate) type SnapshotCheck = Box<dyn FnOnce(&[u8]) -> io::Result<()> + Send>;
 
 /// The position and time of a command in its group's history. They are the same on all members.

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, Read, Write};
 use std::net::SocketAddr;
+use std::sync::Barrier;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use raftcore_host::testing::{Setup, Simulation};
 use raftcore_host::typed::{ApplyError, Group, Snapshot, StateMachine};
@@ -87,9 +89,9 @@ fn tagged() -> BTreeMap<String, Tagged> {
     [("web".to_owned(), Tagged::Up { address: "127.0.0.1:80".parse().unwrap() })].into()
 }
 
-fn assert_refused<T: Value, const HOW: u8>(value: T, expected: &str) {
+fn assert_refused(value: impl Value, expected: &str) {
     let mut cluster = Cluster::founded(&[1]);
-    let group = open::<T, HOW>(&cluster, 1, value.clone());
+    let group = open::<_, DIRECT>(&cluster, 1, value.clone());
     group.propose(&()).unwrap();
     for error in [group.snapshot().unwrap_err(), group.backup(&mut Vec::new()).unwrap_err()] {
         assert_eq!(error.kind, ErrorKind::NotAccepted);
@@ -100,19 +102,65 @@ fn assert_refused<T: Value, const HOW: u8>(value: T, expected: &str) {
     assert_eq!(names.filter(|name| name.to_string_lossy().contains("snap")).count(), 0);
     group.propose(&()).unwrap();
     cluster.restart(1);
-    assert_eq!(open::<T, HOW>(&cluster, 1, value).read(|holder| holder.commands), Ok(2));
+    assert_eq!(open::<_, DIRECT>(&cluster, 1, value).read(|holder| holder.commands), Ok(2));
 }
 
 #[test]
 fn an_unreadable_snapshot_fails_with_its_path_and_the_log_stays() {
-    assert_refused::<_, DIRECT>(tagged(), "cannot be read: value.web: invalid type");
-    assert_refused::<_, DIRECT>(Skipping::default(), "value: missing field `tags`");
+    assert_refused(tagged(), "cannot be read: value.web: invalid type");
+    assert_refused(Skipping::default(), "value: missing field `tags`");
+}
+
+/// Takes its ids from a static, which a restore sets.
+#[derive(Clone, Default, Serialize, Deserialize)]
+struct Numbered {
+    #[serde(deserialize_with = "continue_ids")]
+    ids: Vec<usize>,
+}
+
+static NEXT_ID: AtomicUsize = AtomicUsize::new(0);
+/// A frozen copy meets the test here twice: when it begins, and before it writes.
+static MEETING: Barrier = Barrier::new(2);
+
+fn continue_ids<'a, D: Deserializer<'a>>(from: D) -> Result<Vec<usize>, D::Error> {
+    Vec::deserialize(from).inspect(|ids| NEXT_ID.store(ids.len(), Ordering::SeqCst))
+}
+
+impl StateMachine for Numbered {
+    type Command = ();
+    type Output = usize;
+    type Rejection = ();
+
+    fn apply(&mut self, (): (), _: At) -> Result<usize, ApplyError<()>> {
+        let id = NEXT_ID.fetch_add(1, Ordering::SeqCst);
+        self.ids.push(id);
+        Ok(id)
+    }
+
+    fn freeze(&self) -> Option<Frozen> {
+        let copy = self.clone();
+        Some(Box::new(move |out| {
+            MEETING.wait();
+            MEETING.wait();
+            copy.save(out)
+        }))
+    }
 }
 
 #[test]
-fn an_unreadable_frozen_snapshot_fails_too() {
-    assert_refused::<_, FROZEN>(tagged(), "value.web: invalid type");
-    assert_refused::<_, ENCODED_IN_FREEZE>(tagged(), "value.web: invalid type");
+fn a_frozen_snapshot_does_not_undo_later_commands_through_deserialize() {
+    let cluster = Cluster::founded(&[1]);
+    let group = cluster.host(1).typed_group(2, Numbered::default()).unwrap();
+    assert_eq!(group.propose(&()), Ok(0));
+    std::thread::scope(|scope| {
+        let snapshot = scope.spawn(|| group.snapshot());
+        MEETING.wait();
+        let during = group.propose(&());
+        MEETING.wait();
+        snapshot.join().unwrap().unwrap();
+        assert_eq!(during, Ok(1));
+    });
+    assert_eq!(group.propose(&()), Ok(2));
 }
 
 fn panic_instead<'a, D: Deserializer<'a>>(_: D) -> Result<u8, D::Error> {
@@ -123,7 +171,7 @@ fn panic_instead<'a, D: Deserializer<'a>>(_: D) -> Result<u8, D::Error> {
 fn a_panic_in_decoding_fails_only_the_snapshot() {
     #[derive(Clone, Serialize, Deserialize)]
     struct Panicking(#[serde(deserialize_with = "panic_instead")] u8);
-    assert_refused::<_, ENCODED_IN_FREEZE>(Panicking(0), "on purpose");
+    assert_refused(Panicking(0), "on purpose");
 }
 
 #[test]
@@ -159,13 +207,17 @@ fn an_unreadable_state_has_a_digest_after_a_failed_snapshot() {
 
 #[test]
 fn the_test_kit_compares_an_unreadable_state_and_reports_its_snapshot() {
-    let make = |_| Holder::<_, FROZEN> { value: tagged(), commands: 0 };
-    let mut simulation = Simulation::typed(&Setup::new(1), make).unwrap();
-    for _ in 0..10 {
-        simulation.group(1).unwrap().propose(&()).unwrap();
+    fn report<const HOW: u8>() -> String {
+        let make = |_| Holder::<_, HOW> { value: tagged(), commands: 0 };
+        let mut simulation = Simulation::typed(&Setup::new(1), make).unwrap();
+        for _ in 0..10 {
+            simulation.group(1).unwrap().propose(&()).unwrap();
+        }
+        simulation.check().unwrap_err().reason
     }
-    let report = simulation.check().unwrap_err().reason;
-    assert!(report.contains("no snapshot was made") && report.contains("value.web"), "{report}");
+    let (direct, frozen) = (report::<DIRECT>(), report::<FROZEN>());
+    assert!(direct.contains("no snapshot was made") && direct.contains("value.web"), "{direct}");
+    assert!(frozen.contains("cannot be read: value.web"), "{frozen}");
 }
 
 #[test]

@@ -20,7 +20,7 @@ use apply::Application;
 use digest::{Digested, Order};
 use program::Program;
 use read::ReadBatch;
-pub(crate) use save::{FrozenState, Save, Saved};
+pub(crate) use save::{Save, Saved};
 
 pub(crate) struct Machine {
     program: Box<Program>,
@@ -93,7 +93,7 @@ pub(crate) enum Output {
     /// the state machine's `freeze` returned, if any.
     Frozen {
         is_durable: bool,
-        copy: Option<FrozenState>,
+        copy: Option<Frozen>,
     },
     Saved(Saved),
     Digested {

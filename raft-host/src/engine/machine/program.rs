@@ -7,7 +7,6 @@ use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, Mutex};
 
 use super::digest::freeze_digest;
-use super::save::FrozenState;
 use crate::types::lock;
 use crate::types::state_machine::{Frozen, StateMachine};
 
@@ -37,9 +36,8 @@ impl Program {
         Self { machine: Some(machine), keeper: Keeper::default() }
     }
 
-    pub(super) fn frozen_copy(&self) -> Option<FrozenState> {
-        let write = self.kept_alive_by(self.freeze()?);
-        Some(FrozenState { write, check: self.snapshot_check() })
+    pub(super) fn frozen_copy(&self) -> Option<Frozen> {
+        self.freeze().map(|write| self.kept_alive_by(write))
     }
 
     pub(super) fn frozen_digest(&self) -> Option<Frozen> {

@@ -6,19 +6,13 @@ use raftcore::{ConfState, Position, Snapshot};
 use raftcore_log::GroupStorage;
 
 use crate::engine::failure::{Failure, guarded};
-use crate::types::state_machine::{Frozen, SnapshotCheck};
+use crate::types::state_machine::SnapshotCheck;
 
 /// The largest state that is read back. That needs memory for its bytes and for a second state.
 const MAX_READ_BACK_BYTES: u64 = 16 << 20;
 
 /// A snapshot that was written, with its size.
 pub(crate) type Saved = Result<(Snapshot, u64), Failure>;
-
-/// A point-in-time copy of the state for a snapshot, with the state machine's check.
-pub(crate) struct FrozenState {
-    pub(crate) write: Frozen,
-    pub(crate) check: Option<SnapshotCheck>,
-}
 
 /// The parameters for writing a snapshot.
 pub(crate) struct Save {

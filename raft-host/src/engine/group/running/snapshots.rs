@@ -12,13 +12,14 @@ use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
 use crate::engine::ids::Route;
 use crate::engine::jobs::Work;
-use crate::engine::machine::{FrozenState, Save, Saved, Task};
+use crate::engine::machine::{Save, Saved, Task};
 use crate::engine::rules::waits::Until;
 use crate::engine::snapshots::header::{self, Mark, Owner};
 use crate::engine::snapshots::outgoing::{Order, Stream};
 use crate::engine::state::applied::{Applied, configuration_of};
 use crate::types::error::Error;
 use crate::types::event::Event;
+use crate::types::state_machine::Frozen;
 
 /// A new group postpones snapshots until it has raised its format version (see
 /// `awaits_first_version`). A group is new until it applies its first command. Its log can also
@@ -140,7 +141,7 @@ impl Running {
 
     /// Starts the background job that writes a snapshot: from a point-in-time copy of the state if
     /// there is one, or else from the state machine.
-    pub(super) fn save(&mut self, copy: Option<FrozenState>, context: &mut Context) {
+    pub(super) fn save(&mut self, copy: Option<Frozen>, context: &mut Context) {
         self.snapshots.on_begun(self.applied.state.commands);
         let save = Box::new(Save {
             storage: self.storage.clone(),
