@@ -119,11 +119,14 @@ impl Stopped {
         let mut failure = Failure::at(&self.path, error);
         if error.is_beyond_repair() {
             failure.message += &format!(
-                ". Check the hardware. If the other members have a leader, move this folder \
-                 aside, start its host, and run `raftcore members add` on one of them. If they \
-                 have no quorum, use `raftcore recover` on them: this folder counts as lost. If \
-                 they are lost, too, run `raftcore backup {} --last-snapshot --to-folder NEW`, \
-                 and use `raftcore restore`",
+                ". Check the hardware, delete nothing, and start every host that can start. If \
+                 this one runs, `raftcore snapshot` repairs its folder. Otherwise, if the other \
+                 members have a leader, move this folder and any database aside, start its host, \
+                 and run `raftcore members add` on one of them. Only if too many folders are \
+                 permanently lost, use `raftcore recover` on the others: this folder counts as \
+                 lost. If all are lost, export the state machine's database, if it has one. \
+                 Otherwise run `raftcore backup {} --last-snapshot --to-folder NEW`, do the same \
+                 on the other members, and use `raftcore restore` with the newest backup",
                 shell::path(&self.path)
             );
         }

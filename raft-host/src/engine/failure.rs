@@ -103,7 +103,9 @@ impl fmt::Display for Failure {
                  that `persist` was given",
             ),
             Self::ForeignState => f.write_str(
-                "the state machine has the state of another member: move its database aside first",
+                "the state machine has the state of another member: check the folder's path and \
+                 volume first. Only if the other members or a restored folder have your data, \
+                 move its database aside",
             ),
             Self::StateOfGroup(group) => write!(
                 f,
@@ -114,7 +116,9 @@ impl fmt::Display for Failure {
                 f,
                 "the state machine's database has applied entry {state}, which the log in this \
                  folder does not have (it ends at entry {log}). Use the folder that belongs to \
-                 this database. If that folder is lost, move both aside and add the host again"
+                 this database. If that folder is lost, the database may be the only copy of your \
+                 data: move both aside and add the host again only while the other members have a \
+                 leader"
             ),
             Self::WrongHost { owner, opener } => write!(
                 f,
@@ -137,8 +141,8 @@ impl fmt::Display for Failure {
             ),
             // examples/host/store-axum/src/main.rs matches the prefix "this host was removed".
             Self::Removed => f.write_str(
-                "this host was removed from the group. To rejoin, add it again, then \
-                 restart it or close and reopen the group",
+                "this host was removed from the group. To rejoin, add it again, move any database \
+                 aside, then restart it or close and reopen the group",
             ),
             Self::Closed => f.write_str("the group is closed"),
             Self::TooOld { group, supported } => write!(

@@ -1,9 +1,11 @@
 //! Hosts of different clusters that connect to each other must refuse each other, and report it.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use raftcore_host::{ErrorKind, Host};
+use raftcore_host::{ErrorKind, Host, NewGroup};
 
+use crate::probe::Probe;
 use crate::support::{Cluster, free_address};
 
 #[test]
@@ -98,6 +100,25 @@ fn the_name_of_a_cluster_has_1_to_255_bytes() {
         let opened = Host::open(cluster.path(1), &options);
         assert_eq!(opened.map(drop).map_err(|error| error.kind), expected, "{len}");
     }
+}
+
+#[test]
+fn a_host_that_has_founded_a_group_by_mistake_is_reminded_of_its_other_groups() {
+    let mut cluster = Cluster::founded(&[1, 2, 3]);
+    let [right, _mistaken] = [1, 3].map(|host| {
+        let alone = [(host, cluster.addresses[&host].clone())];
+        let new = NewGroup::new(2, Probe::boxed(&Arc::default())).with_members(alone);
+        let group = cluster.host(host).groups([new]).unwrap().remove(0);
+        group.propose("b").unwrap();
+        group
+    });
+    right.add_member(3, &cluster.addresses[&3]).unwrap();
+    cluster.wait_until_told(3, "move it only if they keep a majority");
+    cluster.write(1, "a");
+    cluster.wipe(3);
+    cluster.start_new(3);
+    cluster.add(1, 3);
+    assert_eq!(cluster.list(3), "a");
 }
 
 #[test]

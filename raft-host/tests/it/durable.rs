@@ -141,10 +141,38 @@ fn a_database_ahead_of_the_log_is_refused_with_advice_and_left_unchanged() {
     let error = open(&mut cluster, 1, Durable::on(&database)).unwrap_err();
     assert_eq!(error.kind, ErrorKind::CannotContinue, "{error}");
     assert!(error.reason.contains("Use the folder that belongs to this database"), "{error}");
+    assert!(error.reason.contains("only while the other members have a leader"), "{error}");
     cluster.wipe(1);
     std::fs::rename(&current, cluster.path(1)).unwrap();
     open(&mut cluster, 1, Durable::on(&database)).unwrap();
     assert_eq!(cluster.list(1), "a b");
+}
+
+#[test]
+fn a_database_whose_folder_is_not_mounted_serves_again_with_that_folder() {
+    let (mut cluster, [database]) = founded(|_| {});
+    close(&mut cluster, 1);
+    let volume = cluster.folder.join("volume");
+    std::fs::rename(cluster.path(1), &volume).unwrap();
+    let opened = open(&mut cluster, 1, Durable::on(&database));
+    let reason = opened.map_or_else(|error| error.reason, |()| cluster.wait_for_stop(1));
+    assert!(reason.contains("check the folder's path and volume first"), "{reason}");
+    cluster.wipe(1);
+    std::fs::rename(&volume, cluster.path(1)).unwrap();
+    open(&mut cluster, 1, Durable::on(&database)).unwrap();
+    assert_eq!(cluster.list(1), "a");
+}
+
+#[test]
+fn a_removed_host_with_a_database_rejoins_as_its_stop_advises() {
+    let (mut cluster, _databases) = founded::<3>(|_| {});
+    cluster.group(1).remove_member(3).unwrap();
+    let reason = cluster.wait_for_stop(3);
+    assert!(reason.contains("add it again, move any database aside, then restart"), "{reason}");
+    cluster.group(1).add_member(3, &cluster.addresses[&3]).unwrap();
+    open(&mut cluster, 3, Durable::on(&Database::default())).unwrap();
+    cluster.wait_for_voters(1, &[1, 2, 3]);
+    assert_eq!(cluster.list(3), "a");
 }
 
 #[test]

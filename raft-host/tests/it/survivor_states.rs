@@ -157,6 +157,7 @@ fn recovery_leaves_out_a_group_without_an_intact_copy_and_recovers_the_others() 
     let (engines, snapshot) = two_of_four();
     engines.disks[&2].flip_bit(&snapshot, 9, 1);
     let plan = engines.recover(2, &engines.report(2)).unwrap();
+    assert!(plan.remarks[0].contains("recover again, with new reports"), "{plan:?}");
     assert_eq!((actions(&plan), plan.damaged), (vec![LeaveOut, Continue], vec![1]));
 
     let mut engines = engines;

@@ -10,7 +10,7 @@ use raftcore_log::{Disk, ErrorKind, Folder, PowerLoss, SimDisk, inspect};
 
 use crate::support::{Temporary, compact_all, open, read_all, small_options, write_entries};
 
-const CURE: &str = "while no program has it open, or replace this member by a new one";
+const CURE: &str = "has it open. Replace this member only while the others have a leader";
 
 fn contents(disk: &SimDisk, name: &str, bytes: u64) -> Vec<u8> {
     let mut contents = vec![0; bytes as usize];

@@ -26,6 +26,7 @@ MODULES = (
     "by_hand",
     "faults",
     "advice",
+    "last_copy",
     "differing",
     "unversioned",
 )

@@ -89,8 +89,8 @@ impl Watch {
             } else if !members.iter().all(|member| member.is_down()) {
                 plan.warnings.push(format!(
                     "host {host} is in contact but not listed, so no host is removed: list it, \
-                     run `raftcore wait-safe-to-stop --leave-if-unlisted` beside it, or remove it \
-                     with `raftcore members remove`"
+                     run `raftcore wait-safe-to-stop FOLDER --leave-if-unlisted FILE` beside it, \
+                     or remove it with `raftcore members remove`"
                 ));
             } else {
                 let seconds = self.gone_after.as_secs_f64();

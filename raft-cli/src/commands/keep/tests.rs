@@ -111,7 +111,9 @@ fn an_unlisted_member_in_contact_prevents_all_removals() {
     assert_eq!(scene.run("1=h1:7", 200), []);
     scene.assert_printed(&["host 2 is in contact but not listed", "host 3 is down"]);
     let advice = &scene.printed[0];
-    assert!(advice.contains("--leave-if-unlisted") && advice.contains("members remove"));
+    assert!(
+        advice.contains("FOLDER --leave-if-unlisted FILE") && advice.contains("members remove")
+    );
     assert!(!advice.contains("stop it"));
 }
 

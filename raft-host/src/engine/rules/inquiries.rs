@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::digests::Digests;
 use super::replies::Replies;
+use super::skips::CURE;
 use crate::engine::context::Context;
 use crate::engine::formats::command::NEEDS_VERSION_TWO;
 use crate::engine::formats::frame::GroupFrame;
@@ -239,8 +240,7 @@ impl Inquiry {
             |route: &&Route| history(**route).is_some_and(|it| it.has_applied(command));
         if let Some(Route { host, .. }) = routes.iter().find(has_applied) {
             let cure = if is_stored {
-                "this member skips that command, so the members' states differ: replace the \
-                 members whose state is in the minority"
+                &format!("this member skips that command, so the members' states differ. {CURE}")
             } else {
                 "the command is therefore not skipped. Repair the cause of the failure on this \
                  host, and restart the host"

@@ -20,6 +20,11 @@ use crate::engine::ids::{HostId, MemberId, Route};
 use crate::engine::peers::directory::Directory;
 use crate::engine::state::applied::Applied;
 
+/// The advice when one member has applied a command that another one skips. Either side may hold
+/// the only copy of acknowledged commands, and no single member can tell which.
+pub(crate) const CURE: &str = "Delete nothing, start all members, and follow \"Members that \
+                               disagree about a skip\" in the guide (docs/src/host-repairs.md)";
+
 /// Whether this member may exchange Raft messages with another member.
 pub(crate) enum Agreement {
     Agreed,
@@ -113,8 +118,7 @@ impl Skips {
                 skipping.skipped.iter().find(|command| applying.has_applied(**command))?;
             Some(format!(
                 "host {skipper} has skipped command {command}, which host {applier} has applied, \
-                 so their states differ and the two hosts ignore each other. Replace the members \
-                 whose state is in the minority: empty their data folders, and add them again"
+                 so their states differ and the two hosts ignore each other. {CURE}"
             ))
         };
         if let Some(reason) = conflict(ours, theirs).or_else(|| conflict(theirs, ours)) {

@@ -207,8 +207,8 @@ fn remark(decision: &Decision, surveys: &[Survey], place: usize) -> Option<Strin
         ),
         Outcome::LeftOut => format!(
             "Group {group} is left out: every survivor that has its log has a damaged snapshot. \
-             Put an intact copy of that file back and recover again. Or move the file away, \
-             recover again, and restore a backup."
+             Put an intact copy of that file back and recover again, with new reports. Or move \
+             the file away, recover again in that way, and restore a backup."
         ),
         Outcome::Recovered if newest.last > best.last => format!(
             "Group {group} continues with the log up to entry {}. The log of {} goes up to entry \

@@ -31,10 +31,10 @@ impl Simulator {
         !self.hosts[host].is_closed[group] && self.stop_reason(host, group).is_none()
     }
 
-    /// Whether a host's stop message mentions its state machine or database. A host stops with such
-    /// a message if its database holds the state of another member.
+    /// Whether a host's stop message mentions its state machine. A host stops with such a message
+    /// if its database holds the state of another member.
     pub(crate) fn is_about_database(reason: &str) -> bool {
-        reason.contains("state machine") || reason.contains("database")
+        reason.contains("state machine")
     }
 
     /// Records the events and call results from the last iteration of a host's event loop.

@@ -10,6 +10,7 @@ use crate::engine::context::Context;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{Endpoint, MemberId, Route};
 use crate::engine::rules::replies::Confirmation;
+use crate::engine::rules::skips::CURE;
 use crate::engine::rules::waits::{Facts, Until, Wait};
 use crate::engine::state::members::Member;
 use crate::types::error::{Error, ErrorKind};
@@ -244,8 +245,7 @@ impl Running {
                      folders, or else stop all hosts and call recover_lost_quorum"
                 }
                 _ if has_disagreement => {
-                    "no leader: the members disagree about a skipped command. Move the folders of \
-                     the minority aside, and add those hosts again"
+                    &format!("no leader: the members disagree about a skipped command. {CURE}")
                 }
                 _ => "no leader",
             };

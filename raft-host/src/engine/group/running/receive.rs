@@ -122,7 +122,8 @@ impl Running {
                 "host {} is a member of another cluster's group {}. Check first which cluster has \
                  your data: this host's folder may be the only copy. If the host created that \
                  group by mistake, move the host's data folder aside, and restart the host with a \
-                 `members` option that does not list its own id",
+                 `members` option that does not list its own id. The folder's other groups then \
+                 lose this member too: move it only if they keep a majority",
                 context.host(),
                 tag.group
             );
