@@ -206,3 +206,42 @@ def test_a_class_with_slots_gets_a_warning_that_snapshots_omit_them(tmp_path, ca
     with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}) as host:
         host.group(Slotted())
     assert "Slotted has __slots__, which snapshots do not store" in caplog.text
+
+
+def test_the_cure_for_slots_keeps_the_values_that_a_snapshot_has_omitted(tmp_path, caplog):
+    class Rows(raft.ReplicatedObject):
+        def __init__(self):
+            self.rows = []
+
+        @raft.replicated
+        def add(self, row):
+            self.rows.append(row)
+
+    class Slotted(Rows):
+        __slots__ = ("rows",)
+
+    class Cured(Rows):
+        def restore(self, snapshot):
+            super().restore({"rows": [], **snapshot})
+
+        @raft.replicated
+        def set_rows(self, rows):
+            self.rows = rows
+
+    def start():
+        return raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"})
+
+    with start() as host:
+        group = host.group(machine := Slotted())
+        machine.add(1)
+        group.snapshot()
+        machine.add(2)
+        assert "restart no member yet" in caplog.text and "read the values out" in caplog.text
+        values = group.read(lambda it: list(it.rows))
+    with start() as host:
+        group = host.group(machine := Cured())
+        assert group.read(lambda it: it.rows) == [2]
+        machine.set_rows(values)
+        group.snapshot()
+    with start() as host:
+        assert host.group(Cured()).read(lambda it: it.rows) == [1, 2]

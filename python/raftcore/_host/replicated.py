@@ -158,7 +158,9 @@ class ReplicatedObject(StateMachine):
         ):
             log_warning(
                 f"{kind.__qualname__} has __slots__, which snapshots do not store: if they "
-                "are part of the state, remove __slots__, or restored members will diverge"
+                "are part of the state, restart no member yet, because that can lose their values. "
+                "Stop the writes, and read the values out. Then remove __slots__, let `restore` "
+                "create the missing attributes, and set the values with a command"
             )
         for name, value in vars(self).items():
             try:
