@@ -178,8 +178,8 @@ def generated(_):
 @pytest.mark.parametrize(
     ("kind", "message"),
     [
-        (freezing(Jobs, fail), "implement `save_to`, or a `state_digest` that returns bytes"),
-        (freezing(raft.ReplicatedObject, fail), "implement `save_to`"),
+        (freezing(Jobs, fail), "implement a `state_digest` that returns bytes"),
+        (freezing(raft.ReplicatedObject, fail), "implement a `state_digest` that returns bytes"),
         (freezing(Digested, awaited), "cannot be `async def`"),
         (freezing(Digested, generated), "contains `yield`"),
     ],
@@ -190,6 +190,27 @@ def test_method_that_cannot_work_is_ignored_with_a_warning(tmp_path, caplog, kin
     assert (found.differing, found.silent) == ((), ())
     assert caplog.text.count("freeze_digest is never called") == 1
     assert message in caplog.text and "on purpose" not in caplog.text
+
+
+def test_advised_state_digest_keeps_the_stored_snapshot_readable(tmp_path, caplog):
+    def start():
+        return raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"})
+
+    with start() as host:
+        group = host.group(freezing(Jobs)())
+        group.propose("a")
+        group.snapshot()
+        group.propose("b")
+    assert "implement a `state_digest`" in caplog.text and "save_to" not in caplog.text
+    caplog.clear()
+    for jobs in (["a", "b", "c"], ["a", "b", "c", "c"]):
+        with start() as host:
+            group = host.group(freezing(Digested)())
+            group.propose("c")
+            assert not group.verify(timeout=120).silent
+            assert group.read(lambda it: it.jobs) == jobs
+            group.snapshot()
+    assert "never called" not in caplog.text
 
 
 @pytest.mark.parametrize(

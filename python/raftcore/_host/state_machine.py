@@ -70,6 +70,7 @@ class StateMachine:
 
     def save_to(self, file: BinaryIO) -> None:
         """Write the whole state to a file object. Override it as an alternative to `save`.
+        `restore_from` must go with it, and must still read the stored snapshots.
 
         The host closes the file when `save_to` returns. It likewise closes the file of
         `restore_from`.
@@ -160,10 +161,10 @@ class StateMachine:
         digest from the copy, while the host continues to apply commands.
 
         Return a function that writes to a file the bytes that `state_digest` would return now, or
-        else those that `save_to` would write. So the class needs `save_to`, or a `state_digest`
-        that returns `bytes`. With neither, the host warns, and never calls this method. Without
-        `state_digest`, you can return `self.freeze()`. The host never does that by itself. Return
-        None to let commands wait for this digest.
+        else those that `save_to` would write. So the class needs a `state_digest` that returns
+        `bytes`, unless it already has `save_to`. With neither, the host warns, and never calls this
+        method. Without `state_digest`, you can return `self.freeze()`. The host never does that by
+        itself. Return None to let commands wait for this digest.
 
         16 copies can be alive beside the snapshot's, so this method suits only copies that share
         memory with the state. Writes to the file raise OSError once the digest is not needed any
@@ -260,8 +261,8 @@ def _check_freeze_digest(machine: StateMachine) -> None:
     # The digest of what `save` returns has a private format, which no program can write.
     if type(machine).save_to is StateMachine.save_to and not overrides(machine, "state_digest"):
         raise TypeError(
-            "the class does not define the bytes that members compare: implement `save_to`, or a "
-            "`state_digest` that returns bytes"
+            "the class does not define the bytes that members compare: implement a `state_digest` "
+            "that returns bytes"
         )
 
 
