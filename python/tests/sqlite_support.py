@@ -2,7 +2,9 @@
 
 import shutil
 import sqlite3
+import tempfile
 from contextlib import ExitStack, closing, contextmanager
+from pathlib import Path
 
 import raftcore as raft
 from raftcore.sqlite import Database
@@ -45,6 +47,12 @@ def copy_as_after_a_crash(folder, copy):
     shutil.copytree(folder, copy, ignore=shutil.ignore_patterns("*.sock", "*-shm"))
 
 
+def move_aside(path):
+    aside = Path(tempfile.mkdtemp(prefix="aside-", dir=path.parent))
+    for file in list(path.parent.glob(f"{path.name}*")):
+        file.rename(aside / file.name)
+
+
 @contextmanager
 def started(folder, kind=Scripted):
     with (
@@ -67,6 +75,43 @@ def members(folder, kind=Scripted, count=2, **options):
             host = raft.Host(folder / f"log-{id}", id=id, members=addresses, timeout=120, **options)
             opened.append((stack.enter_context(host), host.group(machine)))
         yield opened
+
+
+class Trio(ExitStack):
+    """Three members that stop and start one by one."""
+
+    def __init__(self, folder):
+        from conftest import free_addresses
+
+        super().__init__()
+        self.folder, self.addresses = folder, free_addresses(3)
+        self.groups, self._stacks = {}, {}
+
+    def start(self, kind, *ids):
+        """Start these members, or restart them."""
+        for id in ids:
+            self.stop(id)
+            stack = self._stacks[id] = self.enter_context(ExitStack())
+            machine = stack.enter_context(kind(self.folder / f"db-{id}"))
+            host = raft.Host(self.folder / f"log-{id}", id=id, members=self.addresses, timeout=120)
+            self.groups[id] = stack.enter_context(host).group(machine)
+
+    def stop(self, id):
+        if id in self._stacks:
+            self._stacks.pop(id).close()
+
+    def replace_third_disk(self, kind):
+        """Follow "Replace a lost disk" in the guide."""
+        self.stop(3)
+        self.groups[1].barrier()  # The other members have a leader.
+        move_aside(self.folder / "db-3")
+        move_aside(self.folder / "log-3")
+        self.start(kind, 3)
+        self.groups[1].add_member(3, self.addresses[3])
+        self.groups[1].wait_until_voter(3)
+
+    def query(self, statement):
+        return [query(group, statement) for group in self.groups.values()]
 
 
 @contextmanager

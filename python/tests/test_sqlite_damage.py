@@ -8,7 +8,7 @@ from contextlib import ExitStack, closing
 import pytest
 from conftest import free_addresses
 from processes import wait_until
-from sqlite_support import committed, members, query, sql, started, with_scripts
+from sqlite_support import Trio, committed, members, move_aside, query, sql, started, with_scripts
 
 import raftcore as raft
 from raftcore._host.sqlite import files
@@ -207,11 +207,6 @@ def test_a_check_that_needs_a_function_does_not_end_the_check_of_the_rows(tmp_pa
         snapshot_of(path)
 
 
-def move_aside(path):
-    for file in list(path.parent.glob(f"{path.name}*")):
-        file.rename(file.with_name(f"damaged-{file.name}"))
-
-
 def test_the_cure_loses_nothing_on_the_only_member(tmp_path):
     with started(tmp_path, Archive) as group:
         group.propose(INSERT)
@@ -219,7 +214,7 @@ def test_the_cure_loses_nothing_on_the_only_member(tmp_path):
     DAMAGE["table"](tmp_path / "db")
     with started(tmp_path, Archive) as group:
         group.propose(INSERT)
-        with pytest.raises(raft.NotAccepted, match=CURE):
+        with pytest.raises(raft.NotAccepted, match=f"{CURE}.* Otherwise keep its folder"):
             group.snapshot()
         group.propose(INSERT)
     move_aside(tmp_path / "db")
@@ -227,6 +222,26 @@ def test_the_cure_loses_nothing_on_the_only_member(tmp_path):
         group.snapshot()
         assert query(group, "SELECT count(*) FROM recent") == [(3,)]
         assert query(group, "SELECT count(text) FROM archive NOT INDEXED") == [(500,)]
+
+
+def test_damage_that_returns_is_cured_by_a_new_disk_while_the_others_have_a_leader(tmp_path):
+    condition = "disk, but only while the other members have a leader"
+    with Trio(tmp_path) as trio:
+        trio.start(Archive, 1, 2, 3)
+        for _ in range(2):
+            trio.groups[3].propose(INSERT)
+            trio.stop(3)
+            DAMAGE["table"](tmp_path / "db-3")
+            trio.start(Archive, 3)
+            trio.groups[3].propose(INSERT)
+            with pytest.raises(raft.NotAccepted, match=f"{CURE}.* {condition}"):
+                trio.groups[3].snapshot()
+            trio.stop(3)
+            move_aside(tmp_path / "db-3")
+            trio.start(Archive, 3)
+        trio.replace_third_disk(Archive)
+        assert trio.query("SELECT count(*) FROM recent") == [[(4,)]] * 3
+        assert trio.query("SELECT count(text) FROM archive NOT INDEXED") == [[(500,)]] * 3
 
 
 @pytest.mark.parametrize("has_own_digest", [False, True])
