@@ -14,7 +14,7 @@ from typing import Any, BinaryIO, Self
 from ._errors import Rejected, UsageError
 from ._host.digest import encoded
 from ._host.native import At, _is_in_callback
-from ._host.sqlite import bad_values, digests, files, migrations
+from ._host.sqlite import bad_values, damage, digests, files, migrations
 from ._host.sqlite.connection import GuardedConnection
 from ._host.sqlite.errors import rejection_reason
 from ._host.sqlite.importing import steps
@@ -55,8 +55,12 @@ class Database(StateMachine):
         migrations.try_on_empty_database(self.migrations)
         self._raftcore_path = Path(path).absolute()
         files.create(self._raftcore_path)
-        _check_is_ours(self._raftcore_path)
-        self._raftcore_db = GuardedConnection(self._raftcore_path)
+        try:
+            _check_is_ours(self._raftcore_path)
+            self._raftcore_db = GuardedConnection(self._raftcore_path)
+        except sqlite3.DatabaseError as error:
+            damage.append_cure(error, self._raftcore_path)
+            raise
         self._raftcore_reader_check = digests.ReaderCheck()
         self._raftcore_warnings = bad_values.BindingWarnings()
         self._raftcore_snapshots = Snapshots(self._raftcore_path)

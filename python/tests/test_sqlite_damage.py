@@ -8,13 +8,24 @@ from contextlib import ExitStack, closing
 import pytest
 from conftest import free_addresses
 from processes import wait_until
-from sqlite_support import Trio, committed, members, move_aside, query, sql, started, with_scripts
+from sqlite_support import (
+    Trio,
+    committed,
+    copy_as_after_a_crash,
+    members,
+    move_aside,
+    query,
+    sql,
+    started,
+    with_scripts,
+)
 
 import raftcore as raft
 from raftcore._host.sqlite import files
 
 PAGE = 4096
 CURE = "db.* is damaged .*move that file .* aside"
+MOVE = "move that file .* aside"
 ARCHIVE = """
     CREATE TABLE recent (text);
     CREATE TABLE archive (id INTEGER PRIMARY KEY, text);
@@ -222,6 +233,54 @@ def test_the_cure_loses_nothing_on_the_only_member(tmp_path):
         group.snapshot()
         assert query(group, "SELECT count(*) FROM recent") == [(3,)]
         assert query(group, "SELECT count(text) FROM archive NOT INDEXED") == [(500,)]
+
+
+ADD = sql("INSERT INTO archive (text) VALUES ('new')")
+MEETING_DAMAGE = {
+    "raised": ADD,
+    "caught": f"try: {ADD}\nexcept sqlite3.Error: pass",
+    "plain cursor": ADD.replace("db.", "sqlite3.Cursor(db)."),
+}
+
+
+@pytest.mark.parametrize("command", MEETING_DAMAGE.values(), ids=MEETING_DAMAGE)
+def test_an_acknowledged_command_that_meets_the_damage_is_kept_by_the_cure(tmp_path, command):
+    with started(tmp_path / "old", Archive) as group:
+        group.propose(ADD)
+        group.snapshot()
+    with started(tmp_path / "old", Archive) as group:
+        group.propose(command)
+        copy_as_after_a_crash(tmp_path / "old", folder := tmp_path / "new")
+    DAMAGE["table"](folder / "db")
+    with started(folder, Archive) as group:
+        wait_until("the stop", lambda: group.status().stopped)
+        reason = group.status().stopped
+    assert re.search(f"image is malformed: .*db is damaged. Do not skip .*{MOVE}", reason)
+    assert reason.count("is damaged") == 1 and reason.endswith("the only copy of the data")
+    move_aside(folder / "db")
+    with started(folder, Archive) as group:
+        assert query(group, "SELECT count(*) FROM archive WHERE text = 'new'") == [(2,)]
+
+
+def test_a_constructor_that_meets_the_damage_names_a_cure_that_works(tmp_path):
+    with started(tmp_path, Archive) as group:
+        group.propose(INSERT)
+    overwrite(tmp_path / "db", 0)
+    with pytest.raises(sqlite3.DatabaseError, match=f"^file is not a database: .*{MOVE}"):
+        Archive(tmp_path / "db")
+    move_aside(tmp_path / "db")
+    with started(tmp_path, Archive) as group:
+        assert query(group, "SELECT count(*) FROM recent") == [(1,)]
+
+
+def test_a_stale_full_text_index_is_not_taken_for_damage(tmp_path):
+    stale = """CREATE VIRTUAL TABLE f USING fts5 (a);
+        INSERT INTO f VALUES ('tea'); UPDATE f_content SET c0 = 'milk';"""
+    with started(tmp_path, with_scripts(stale)) as group:
+        with pytest.raises(raft.OutcomeUnknown) as caught:
+            group.propose(sql("INSERT INTO f (f) VALUES ('integrity-check')"))
+        assert caught.value.__cause__.sqlite_errorcode == sqlite3.SQLITE_CORRUPT_VTAB
+        assert "is damaged" not in str(caught.value)
 
 
 def test_damage_that_returns_is_cured_by_a_new_disk_while_the_others_have_a_leader(tmp_path):

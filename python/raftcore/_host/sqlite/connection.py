@@ -10,7 +10,7 @@ from typing import Any
 
 from ..._errors import Rejected
 from ..native import At, _is_in_callback
-from . import errors, files, rules
+from . import damage, errors, files, rules
 from .cursors import CursorOwner
 from .functions import FAILED, INVALID_TEXT, Functions
 
@@ -119,6 +119,8 @@ class GuardedConnection(CursorOwner):
             refusal = self._functions.failure or INVALID_TEXT
         if refusal and errors.is_bad_statement(error):
             error.args = (refusal,)
+        if isinstance(self._functions.position, At):
+            damage.append_cure(error, self._path)
         if self._functions.position is not None:
             return
         if str(error).startswith(("cannot VACUUM", rules.NOT_MAIN, rules.OWN_TABLES)):

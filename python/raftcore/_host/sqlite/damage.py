@@ -26,6 +26,14 @@ def with_cure(path: Path | str, finding: object) -> str:
     return f"{path} is damaged ({finding}): {_CURE}"
 
 
+def append_cure(error: BaseException, path: Path | str) -> None:
+    """Append the cure to the text of an error that keeps a member from running. The host's own text
+    mentions skipping, which would lose a command that may have been acknowledged."""
+    is_damage = isinstance(error, sqlite3.Error) and is_reported_by(error)
+    if is_damage and errors.is_fault_of_machine(error) and _CURE not in str(error):
+        error.args = (f"{error}: {path} is damaged. Do not skip a command: {_CURE}",)
+
+
 @contextmanager
 def naming_cure(path: Path | str) -> Generator[None]:
     """Add the cure to the text of an error that reports damage."""
