@@ -5,7 +5,18 @@ import sqlite3
 import time
 
 import pytest
-from sqlite_support import SWITCH, Scripted, committed, query, simulate, sql, started, with_scripts
+from sqlite_support import (
+    SWITCH,
+    Scripted,
+    Trio,
+    committed,
+    move_aside,
+    query,
+    simulate,
+    sql,
+    started,
+    with_scripts,
+)
 
 import raftcore as raft
 from raftcore import aio
@@ -270,3 +281,35 @@ def test_a_write_in_on_version_names_the_cure(tmp_path):
         pytest.raises(raft.RaftError, match="`on_version` cannot write"),
     ):
         group.upgrade()
+
+
+@pytest.mark.parametrize("has_snapshot", [False, True])
+def test_the_cure_for_a_changed_script_covers_a_member_that_ran_it(tmp_path, caplog, has_snapshot):
+    first, insert = "CREATE TABLE t (n)", sql("INSERT INTO t (n) VALUES (1)")
+    original = with_scripts(first)
+
+    def warns_at_start(id):
+        caplog.clear()
+        trio.start(original, id)
+        trio.groups[id].barrier()
+        return "migration 1 was changed" in caplog.text
+
+    with Trio(tmp_path) as trio:
+        trio.start(original, 1, 2)
+        trio.start(with_scripts("CREATE TABLE t (n, note)"), 3)
+        for group in trio.groups.values():
+            group.propose(insert)
+        if has_snapshot:
+            trio.groups[3].snapshot()
+        assert [warns_at_start(id) for id in (1, 2, 3)] == [False, False, True]
+        assert 'it has run the changed script: follow "Rebuild a damaged file"' in caplog.text
+        trio.stop(3)
+        move_aside(tmp_path / "db-3")
+        assert warns_at_start(3) == has_snapshot
+        if has_snapshot:
+            assert "replace its disk, but only while the other members have a leader" in caplog.text
+            trio.replace_third_disk(original)
+        trio.start(with_scripts(first, "ALTER TABLE t ADD note"), 1, 2, 3)
+        assert trio.groups[1].upgrade() == 2
+        assert trio.query("SELECT n, note FROM t") == [[(1, None)] * 3] * 3
+        assert trio.groups[1].verify().differing == ()

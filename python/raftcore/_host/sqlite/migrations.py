@@ -49,7 +49,10 @@ def load(db: GuardedConnection, scripts: Sequence[str]) -> int:
         if number in done and done[number].decode().split() != own.split():
             log_warning(
                 f"migration {number} was changed after it ran, so the members may diverge: "
-                "change it back, and append a script"
+                "change it back on all members. If one still warns, it has run the changed script: "
+                'follow "Rebuild a damaged file" in the guide (docs/src/host-sqlite-operating.md). '
+                "If the warning returns, replace its disk, but only while the other members have a "
+                "leader. Only then append a script"
             )
     return len(done)
 
