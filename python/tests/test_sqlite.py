@@ -52,7 +52,10 @@ REFUSED = {
 REJECTED = {
     sql("CREATE TABLE u (n DEFAULT CURRENT_TIMESTAMP)"): "pass `at.time`",
     sql("CREATE TABLE u (n DEFAULT (1 + random()))"): "pass `at.time`",
-    sql("CREATE TABLE u (n REFERENCES t DEFERRABLE INITIALLY DEFERRED)"): "remove INITIALLY",
+    sql("CREATE TABLE u (n REFERENCES t DEFERRABLE INITIALLY DEFERRED)"): (
+        # The text is a replicated result, so all releases must give the same.
+        "^many commands share a transaction: remove INITIALLY DEFERRED$"
+    ),
     sql("CREATE TABLE u (n UNIQUE ON CONFLICT ROLLBACK)"): "remove CONFLICT ROLLBACK",
     sql("INSERT OR FAIL INTO t (n) VALUES (5), (-1)"): "CHECK constraint failed",
     sql("INSERT INTO child VALUES (99)"): "FOREIGN KEY constraint failed",
