@@ -262,7 +262,7 @@ UNSUITABLE = {
     "CREATE TABLE t (a UNIQUE, b AS (a))": r"lacks the writable column t\.b",
     "CREATE TABLE t (b, a UNIQUE)": r"columns \(b, a\) instead of \(a, b\)",
     "CREATE TABLE t (a UNIQUE, b, c)": r"columns \(a, b, c\) instead of \(a, b\)",
-    f"PRAGMA encoding = 'UTF-16'; {TABLE}": "UTF-16",
+    f"PRAGMA encoding = 'UTF-16'; {TABLE}": r"UTF-16.* '\.dump --preserve-rowids' ",
     "CREATE TABLE t (a UNIQUE ON CONFLICT ROLLBACK, b)": "remove CONFLICT ROLLBACK",
     "CREATE TABLE t (a UNIQUE, b DEFAULT CURRENT_TIMESTAMP)": "raftcore_rules",
     "CREATE TABLE t (a UNIQUE, b CHECK (b < date(a)))": "table t .*raftcore_rules",

@@ -74,7 +74,8 @@ def _check(db: sqlite3.Connection, source: Path, *, has_wal: bool) -> None:
     [(encoding,)] = db.execute("PRAGMA encoding")
     if encoding != "UTF-8":
         raise Unsuitable(
-            f"its encoding is {encoding}: convert it with `sqlite3 OLD .dump | sqlite3 NEW`"
+            f"its encoding is {encoding}: convert it with "
+            "`sqlite3 OLD '.dump --preserve-rowids' | sqlite3 NEW`"
         )
     # SQLite reads the missing end of a page as zeros.
     [(page_size,)] = db.execute("PRAGMA page_size")
