@@ -40,6 +40,7 @@ REFUSED = {
     sql("RELEASE Raft_Mark"): "owns the transaction",
     sql("DELETE FROM RAFT_MARK"): "belong to raftcore",
     sql("ALTER TABLE raft_mark RENAME TO x"): "belong to raftcore",
+    sql("ANALYZE"): "belong to raftcore: with ANALYZE, name a table",
     sql("PRAGMA user_version = 9"): "not replicated",
     sql("PRAGMA defer_foreign_keys = ON"): "not replicated",
     sql("CREATE TEMP TABLE u (n)"): "not replicated",
@@ -61,6 +62,9 @@ REJECTED = {
     sql("INSERT INTO child VALUES (99)"): "FOREIGN KEY constraint failed",
     "db.execute('DROP TABLE child'); raise raft.Rejected('no')": "no",
     REJECTS_WITH_OPEN_CURSOR: "no",
+    "try: db.execute('ANALYZE')\nexcept sqlite3.Error as e: raise raft.Rejected(str(e))": (
+        "^the tables raft_mark and raft_migrations belong to raftcore$"
+    ),
 }
 BAD_VALUES = {
     sql("SELECT json('{')"): "malformed JSON",

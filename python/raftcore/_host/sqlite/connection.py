@@ -246,6 +246,9 @@ class GuardedConnection(CursorOwner):
             raise
         except BaseException as error:
             self._explain(error)
+            # The hint comes only here, because `apply` may put the text into a replicated result.
+            if isinstance(error, sqlite3.Error) and error.args == (rules.OWN_TABLES,):
+                error.args = (f"{error}: with ANALYZE, name a table, as in `ANALYZE stock`",)
             self._abandon()
             raise
         finally:
