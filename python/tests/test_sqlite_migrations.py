@@ -10,8 +10,8 @@ from sqlite_support import (
     Scripted,
     Trio,
     committed,
-    move_aside,
     query,
+    restored,
     simulate,
     sql,
     started,
@@ -283,33 +283,30 @@ def test_a_write_in_on_version_names_the_cure(tmp_path):
         group.upgrade()
 
 
-@pytest.mark.parametrize("has_snapshot", [False, True])
-def test_the_cure_for_a_changed_script_covers_a_member_that_ran_it(tmp_path, caplog, has_snapshot):
-    first, insert = "CREATE TABLE t (n)", sql("INSERT INTO t (n) VALUES (1)")
-    original = with_scripts(first)
-
-    def warns_at_start(id):
-        caplog.clear()
-        trio.start(original, id)
-        trio.groups[id].barrier()
-        return "migration 1 was changed" in caplog.text
-
+@pytest.mark.parametrize("is_change_right", [False, True])
+def test_the_cure_for_a_changed_script_keeps_the_rows(tmp_path, caplog, is_change_right):
+    original, changed = "CREATE TABLE t (n CHECK (n < 2))", "CREATE TABLE t (n)"
     with Trio(tmp_path) as trio:
-        trio.start(original, 1, 2)
-        trio.start(with_scripts("CREATE TABLE t (n, note)"), 3)
-        for group in trio.groups.values():
-            group.propose(insert)
-        if has_snapshot:
-            trio.groups[3].snapshot()
-        assert [warns_at_start(id) for id in (1, 2, 3)] == [False, False, True]
-        assert 'it has run the changed script: follow "Rebuild a damaged file"' in caplog.text
-        trio.stop(3)
-        move_aside(tmp_path / "db-3")
-        assert warns_at_start(3) == has_snapshot
-        if has_snapshot:
-            assert "replace its disk, but only while the other members have a leader" in caplog.text
-            trio.replace_third_disk(original)
-        trio.start(with_scripts(first, "ALTER TABLE t ADD note"), 1, 2, 3)
-        assert trio.groups[1].upgrade() == 2
-        assert trio.query("SELECT n, note FROM t") == [[(1, None)] * 3] * 3
-        assert trio.groups[1].verify().differing == ()
+        trio.start(with_scripts(original), 1, 2)
+        trio.start(with_scripts(changed), 3)
+        # Only member 3, which has run the changed script, accepts a 2.
+        rows = [(1,), (2,)] if is_change_right else [(1,)]
+        for (n,) in rows:
+            trio.groups[3].propose(sql(f"INSERT INTO t VALUES ({n})"))
+        trio.groups[1].barrier()
+        trio.start(with_scripts(changed), 1)
+        assert "may diverge: restart nothing, and call `verify`" in caplog.text
+        assert trio.groups[3].verify().differing == (3,)
+        trio.groups[3].backup(tmp_path / "backup")
+        if not is_change_right:
+            trio.replace_third_disk(with_scripts(original))
+            trio.start(with_scripts(original, "ALTER TABLE t ADD note"), 1, 2, 3)
+            assert trio.groups[1].upgrade() == 2
+            assert trio.query("SELECT n FROM t") == [rows] * 3
+            assert trio.groups[1].verify().differing == ()
+            return
+    appended = with_scripts(changed, "ALTER TABLE t ADD note")
+    with restored(tmp_path / "backup", appended, count=3) as groups:
+        assert groups[0].upgrade() == 2
+        assert [query(group, "SELECT n FROM t") for group in groups] == [rows] * 3
+        assert groups[0].verify().differing == ()

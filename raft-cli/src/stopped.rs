@@ -126,7 +126,8 @@ impl Stopped {
                  permanently lost, use `raftcore recover` on the others: this folder counts as \
                  lost. If all are lost, export the state machine's database, if it has one. \
                  Otherwise run `raftcore backup {} --last-snapshot --to-folder NEW`, do the same \
-                 on the other members, and use `raftcore restore` with the newest backup",
+                 on the other members, and give `raftcore restore` the backup with the highest \
+                 index",
                 shell::path(&self.path)
             );
         }

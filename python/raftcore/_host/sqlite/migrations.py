@@ -49,10 +49,9 @@ def load(db: GuardedConnection, scripts: Sequence[str]) -> int:
         if number in done and done[number].decode().split() != own.split():
             log_warning(
                 f"migration {number} was changed after it ran, so the members may diverge: "
-                "change it back on all members. If one still warns, it has run the changed script: "
-                'follow "Rebuild a damaged file" in the guide (docs/src/host-sqlite-operating.md). '
-                "If the warning returns, replace its disk, but only while the other members have a "
-                "leader. Only then append a script"
+                'restart nothing, and call `verify`. If they differ, first follow "States that '
+                'differ" in the guide (docs/src/host-repairs.md). Then use the script that the '
+                "right state has run, and append a script for the change"
             )
     return len(done)
 
