@@ -114,6 +114,7 @@ func main() {
 	member := flag.String("join", "", "the URL of a member to join; if empty, start a new store")
 	flag.Parse()
 	options := host.Options{ID: *id, Members: map[uint64]string{*id: *raft}, Metadata: *web}
+	// Commands wait during each check: about a second for 200,000 keys. See host.DigestFreezer.
 	options.VerifyInterval = time.Minute
 	if *member != "" {
 		options.Members, options.Listen = nil, *raft

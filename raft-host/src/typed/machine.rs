@@ -115,7 +115,7 @@ pub trait StateMachine: Snapshot + Send + 'static {
 /// encode, such as a database.
 ///
 /// The automatic implementation decodes a snapshot before the host stores it, and drops that copy.
-/// If decoding fails, the snapshot fails and the log stays. A state of over 16 MiB, or one that is
+/// If decoding fails, the snapshot fails and the log stays. A state of over 4 MiB, or one that is
 /// nested more than 128 levels deep, is stored without this check. So is the output of your own
 /// implementation, and of [`freeze`](StateMachine::freeze).
 pub trait Snapshot {

@@ -221,11 +221,11 @@ fn the_test_kit_compares_an_unreadable_state_and_reports_its_snapshot() {
 }
 
 #[test]
-fn a_snapshot_is_read_back_up_to_16_mib() {
+fn a_snapshot_is_read_back_up_to_4_mib() {
     let padded = |len| (Skipping::default(), "x".repeat(len));
     let mut bytes = Vec::new();
     Holder::<_> { value: padded(1 << 20), commands: 1 }.save(&mut bytes).unwrap();
-    let fitting = (17 << 20) - bytes.len();
+    let fitting = (5 << 20) - bytes.len();
     assert!(snapshot(padded(fitting)).is_err());
     assert_eq!(snapshot(padded(fitting + 1)), Ok(()));
 }

@@ -8,8 +8,9 @@ use raftcore_log::GroupStorage;
 use crate::engine::failure::{Failure, guarded};
 use crate::types::state_machine::SnapshotCheck;
 
-/// The largest state that is read back. That needs memory for its bytes and for a second state.
-const MAX_READ_BACK_BYTES: u64 = 16 << 20;
+/// The largest state that is read back. Commands wait meanwhile, and decoding takes several times
+/// as long as encoding: with 16 MiB, that can make a member unready.
+const MAX_READ_BACK_BYTES: u64 = 4 << 20;
 
 /// A snapshot that was written, with its size.
 pub(crate) type Saved = Result<(Snapshot, u64), Failure>;
