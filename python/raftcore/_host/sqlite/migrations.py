@@ -49,9 +49,9 @@ def load(db: GuardedConnection, scripts: Sequence[str]) -> int:
         if number in done and done[number].decode().split() != own.split():
             log_warning(
                 f"migration {number} was changed after it ran, so the members may diverge: "
-                'restart nothing, and call `verify`. If they differ, first follow "States that '
-                'differ" in the guide (docs/src/host-repairs.md). Then use the script that the '
-                "right state has run, and append a script for the change"
+                'restart nothing, and call `verify`. If they differ, follow "States that differ" '
+                "in the guide (docs/src/host-repairs.md). Start every member, also a replaced or "
+                "restored one, with the script that the right state has run. Then append a script"
             )
     return len(done)
 
