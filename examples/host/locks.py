@@ -1,7 +1,5 @@
 """A lock service with leases. Start `locks.py ID HTTP_PORT ADDRESS...` once for each address.
 
-It suits some thousands of locks. With more, commands wait for seconds during each snapshot.
-
 `tools/python-env` installs its dependencies. To take a lock:
 `curl -X PUT -H 'Idempotency-Key: 1' 'http://127.0.0.1:8001/locks/door?owner=ann&seconds=30'`"""
 
