@@ -55,8 +55,9 @@ class LastCopy(Ledger):
         command = (LEDGER, 3, copy, self.folder / "tls-3", "127.0.0.1:8113", members, "old")
         self.cluster.start(stray, *command, env={"LEDGER_LISTEN": "127.0.1.3:7200"})
         host = self.wait_for_log("is an older copy", 1, 2)
-        self.wait_for_advice("Stop any stray copy. If the real host is ready, move nothing", host)
+        self.wait_for_advice("Move nothing unless the real host has stopped with this", host)
         self.cluster.stop(stray)
+        self.assertIsNone(self.status(3)["stopped"])
         self.ready(1, 2, 3)
         self.check()
 

@@ -164,9 +164,9 @@ impl fmt::Display for Refusal {
             Self::OldCopy(host) => write!(
                 f,
                 "the folder of host {host} is an older copy, or a host has run on a clone of it. \
-                 Stop any stray copy. If the real host is ready, move nothing. Otherwise, only \
-                 while the other members have a leader, move the folder and any database aside, \
-                 start the host and add it again with add_member"
+                 Stop any stray copy. Move nothing unless the real host has stopped with this \
+                 message. Then, only while the other members have a leader, move the folder and \
+                 any database aside, start the host and add it again with add_member"
             ),
         }
     }
