@@ -118,8 +118,12 @@ static void an_applied_removal_survives_a_kill(void)
         CHECK_EQ(member(&cluster, 1)->conf_state->voters.count, 2);
         change_member_2(&cluster, RAFTCORE_CONF_CHANGE_REMOVE);
         CHECK_EQ(member(&cluster, 1)->conf_state->voters.count, 1);
-        raise(SIGKILL);
+        /* The parent kills it: at a kill from inside, valgrind would report its unfreed memory. */
+        raise(SIGSTOP);
+        abort();
     }
+    CHECK(waitpid(child, &status, WUNTRACED) == child && WIFSTOPPED(status));
+    CHECK(kill(child, SIGKILL) == 0);
     CHECK(waitpid(child, &status, 0) == child);
     CHECK(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
 
