@@ -1,5 +1,6 @@
 """Tests the file of `raftcore.sqlite`: who can read it, and what other connections can do."""
 
+import gc
 import io
 import os
 import sqlite3
@@ -145,3 +146,15 @@ def test_a_trial_that_fills_the_disk_is_not_taken_for_a_second_writer(tmp_path):
         finally:
             resource.setrlimit(resource.RLIMIT_FSIZE, limits)
         assert machine.persist(b"mark")
+
+
+def test_close_leaves_no_wal_after_a_snapshot_that_was_never_written(tmp_path):
+    with started(tmp_path) as group:
+        group.propose(sql("INSERT INTO t (n) VALUES (1)"))
+    gc.disable()
+    try:
+        with Scripted(tmp_path / "db") as machine:
+            machine.freeze()  # A closing host drops the result in the same way.
+        assert not list(tmp_path.glob("*-wal"))
+    finally:
+        gc.enable()

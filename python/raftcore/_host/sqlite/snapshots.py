@@ -5,8 +5,10 @@ from __future__ import annotations
 import re
 import shutil
 import sqlite3
+import weakref
 from collections.abc import Callable, Generator
 from contextlib import closing, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import BinaryIO, NoReturn
 
@@ -37,7 +39,12 @@ class Snapshots:
         if self._damage:
             reader.close()
             return self._refuse
-        return lambda file: self._write(reader, file)
+        write = partial(self._write, reader)
+        # A closing host may drop this without a call. Only the garbage collector frees a
+        # connection, and until then the database's `close` would leave commits in the -wal file.
+        # At the exit, a thread of the host may still use the reader.
+        weakref.finalize(write, reader.close).atexit = False
+        return write
 
     def _write(self, reader: sqlite3.Connection, file: BinaryIO) -> None:
         with closing(reader), files.scratch(f"{self._path}-saving") as path:
