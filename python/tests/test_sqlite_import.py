@@ -423,8 +423,8 @@ def test_a_damaged_file_is_refused(source, damage, page_size):
 def test_a_hot_journal_is_refused_until_a_query_rolls_it_back(source):
     change = "PRAGMA cache_size = 1; BEGIN; UPDATE t SET b = zeroblob(1000000)"
     write_and_crash(source, FILLED + change)
-    assert_refused(source, "interrupted transaction")
-    committed(source, "SELECT * FROM t")
+    assert_refused(source, "interrupted transaction: run `sqlite3 FILE .tables`")
+    committed(source, "SELECT name FROM sqlite_master")
     with imported(source) as [group]:
         assert query(group, "SELECT b FROM t") == [("one",)]
 

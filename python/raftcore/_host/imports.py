@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 _TEXT = (
     "a thread waits for the import of %r, which cannot end while that module waits for the host: "
-    "open the host after the import, or move what the state machine imports to another module"
+    "open the host after the import"
 )
 
 

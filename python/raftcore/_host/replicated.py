@@ -159,8 +159,10 @@ class ReplicatedObject(StateMachine):
             log_warning(
                 f"{kind.__qualname__} has __slots__, which snapshots do not store: if they "
                 "are part of the state, restart no member yet, because that can lose their values. "
-                "Stop the writes, and read the values out. Then remove __slots__, let `restore` "
-                "create the missing attributes, and set the values with a command"
+                "Stop the writes, read the values out on a member that has not restored a "
+                "snapshot, and call `snapshot` on every member. Then remove __slots__, let "
+                "`restore` create the missing attributes, set the values with a command, and call "
+                "`verify`"
             )
         for name, value in vars(self).items():
             try:

@@ -290,7 +290,9 @@ def _warn_of_copy(machine: StateMachine, container: object) -> None:
         "the state of %s refers to one %s from several places, and this snapshot stores copies: "
         "a member that restores the snapshot diverges when a command changes a copy. Snapshots "
         "keep shared containers once the leader has seen all members run this release or a later "
-        "one: start the members that are down, and upgrade those on older releases",
+        "one: start the members that are down, and upgrade those on older releases. Then "
+        'call `verify`. If it names a member, follow "States that differ" in the guide '
+        "(docs/src/host-repairs.md)",
         type(machine).__qualname__,
         type(container).__name__,
     )

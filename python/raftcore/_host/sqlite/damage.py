@@ -11,8 +11,9 @@ from . import errors
 
 _CURE = (
     "stop this member, move that file and its -wal and -shm files aside, and start the member, "
-    "which then rebuilds the file. If the damage returns, replace the member's disk, but only "
-    'while the other members have a leader: see "Replace a lost disk" in the guide '
+    "which then rebuilds the file. If all members report this since a function of an index has "
+    "changed, start the previous program instead. If the damage returns, replace the member's "
+    'disk, but only while the other members have a leader: see "Replace a lost disk" in the guide '
     "(docs/src/host-members.md). Otherwise keep its folder, which may have the only copy of the "
     "data"
 )

@@ -15,7 +15,10 @@ from .connection import GuardedConnection, Observer
 # The row of `raft_migrations` with this number says that the second rules are in force.
 _SWITCH_ROW = 0
 
-CURE = "; correct that script, and restart"
+CURE = (
+    "; correct that script, and restart. But if another member has run it, keep the script, and "
+    "give this member the same functions and SQLite"
+)
 
 _ADDED_BY_SUBCLASS = ("no such function", "no such collation", "no such module")
 

@@ -28,7 +28,10 @@ class Unsuitable(Exception):
 
 
 def damaged(detail: object) -> Unsuitable:
-    return Unsuitable(f"it is damaged ({detail}): use an intact copy, or `sqlite3 FILE .recover`")
+    return Unsuitable(
+        f"it is damaged ({detail}): use an intact copy. `sqlite3 FILE .recover` can lose rows, and "
+        "needs a shell with `sqlite_dbpage`"
+    )
 
 
 def texts(db: GuardedConnection, sql: str, *values: object) -> list[tuple[str, ...]]:
@@ -134,7 +137,8 @@ def _check_full_text_index(db: GuardedConnection, table: str, *, with_rank: bool
         raise Unsuitable(
             f"its full-text index {table} is damaged, or differs from its content: run "
             f"`INSERT INTO {table} ({table}) VALUES ('rebuild')` on a copy. If the index omits "
-            "rows on purpose, delete those from it again in a second migration"
+            "rows on purpose, delete those from it again in a second migration. If it is "
+            "contentless, create and fill it again instead"
         ) from error
 
 

@@ -17,7 +17,7 @@ _REASONS = {
     sqlite3.SQLITE_NOTADB: "it is not an SQLite file, or it is encrypted or damaged",
     sqlite3.SQLITE_BUSY: "another connection has locked it: stop that program",
     sqlite3.SQLITE_READONLY_ROLLBACK: (
-        "its -journal file has an interrupted transaction: run any query on the database, so that "
+        "its -journal file has an interrupted transaction: run `sqlite3 FILE .tables`, so that "
         "SQLite rolls that back"
     ),
     sqlite3.SQLITE_READONLY_DIRECTORY: _NO_ACCESS,
@@ -75,7 +75,8 @@ def _check(db: sqlite3.Connection, source: Path, *, has_wal: bool) -> None:
     if encoding != "UTF-8":
         raise Unsuitable(
             f"its encoding is {encoding}: convert it with "
-            "`sqlite3 OLD '.dump --preserve-rowids' | sqlite3 NEW`"
+            "`sqlite3 OLD '.dump --preserve-rowids' | sqlite3 NEW`, which drops `user_version` and "
+            "`application_id`, and can cut a text at a NUL"
         )
     # SQLite reads the missing end of a page as zeros.
     [(page_size,)] = db.execute("PRAGMA page_size")

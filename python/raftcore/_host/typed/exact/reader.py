@@ -202,7 +202,9 @@ def _member(kind: Any, value: Any, name: str | None = None) -> Any:
         if kind[meant] is not member and not (isinstance(member, Flag) and kind[meant] in member):
             raise TypeError(
                 f"{kind.__name__}.{meant} has another value than when it was stored: give each "
-                "member its old value again, and write the values out instead of using `auto()`"
+                "name its old value again, and write the values out instead of using `auto()`. "
+                "But if members have already applied commands with the new values, keep those: "
+                "call `snapshot` there, and replace this member's disk while they have a leader"
             )
     return member
 

@@ -1,0 +1,159 @@
+"""Follows advice whose simplest form would lose results, or stop the other members."""
+
+import dataclasses
+import enum
+import sqlite3
+from contextlib import closing, nullcontext
+
+import pytest
+from processes import wait_until
+from sqlite_support import Scripted, Trio, query, restored, sql, started, with_scripts
+
+import raftcore as raft
+from raftcore.codecs import MsgspecCodec
+from raftcore.sqlite import import_file
+
+
+def stop_reason(group):
+    wait_until("the stop", lambda: group.status().stopped)
+    return group.status().stopped
+
+
+def with_function(function, *scripts):
+    class Machine(Scripted):
+        migrations = scripts
+
+        def __init__(self, path):
+            super().__init__(path)
+            if function:
+                self.db.create_function("norm", 1, function, deterministic=True)
+
+    return Machine
+
+
+def test_the_cure_for_slots_keeps_the_commands_that_depended_on_them(tmp_path, caplog):
+    class Shop(raft.ReplicatedObject):
+        def __init__(self):
+            self.stock, self.orders = 0, []
+
+        @raft.replicated
+        def set_stock(self, stock):
+            self.stock = stock
+
+        @raft.replicated
+        def order(self, name):
+            if not self.stock:
+                raise raft.Rejected("sold out")
+            self.stock -= 1
+            self.orders.append(name)
+
+    class Slotted(Shop):
+        __slots__ = ("stock",)
+
+    class Cured(Shop):
+        def restore(self, snapshot):
+            super().restore({"stock": 0, **snapshot})
+
+    with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}) as host:
+        group = host.group(shop := Slotted())
+        shop.set_stock(5)
+        shop.order("first")
+        group.snapshot()
+        shop.order("second")
+        assert "call `snapshot` on every member. Then remove __slots__" in caplog.text
+        stock = group.read(lambda it: it.stock)
+        group.snapshot()
+        group.close()
+        group = host.group(shop := Cured())
+        shop.set_stock(stock)
+        assert group.read(lambda it: (it.stock, it.orders)) == (3, ["first", "second"])
+
+
+def test_new_enum_values_are_kept_once_members_have_applied_them(tmp_path):
+    def program(names):
+        kind = enum.Enum("Kind", names)
+        order = dataclasses.make_dataclass("Order", [("kind", kind)])
+
+        class Orders(raft.StateMachine, codec=MsgspecCodec(order)):
+            names = ()
+
+            def apply(self, command, at):
+                self.names = (*self.names, command.kind.name)
+
+            def save(self):
+                return self.names
+
+            def restore(self, snapshot):
+                self.names = snapshot
+
+        return lambda _: nullcontext(Orders()), order(kind.SELL)
+
+    old, old_command = program("BUY SELL")
+    new, new_command = program("BUY HOLD SELL")
+    with Trio(tmp_path) as trio:
+        trio.start(old, 1, 2, 3)
+        trio.groups[3].propose(old_command)
+        for id in (1, 2):
+            trio.groups[id].barrier()
+            trio.groups[id].snapshot()
+        trio.stop(3)
+        trio.start(new, 1, 2)
+        trio.groups[1].propose(new_command)
+        trio.start(new, 3)
+        assert "keep those: call `snapshot` there, and replace" in stop_reason(trio.groups[3])
+        for id in (1, 2):
+            trio.groups[id].barrier()
+            trio.groups[id].snapshot()
+        trio.replace_third_disk(new)
+        names = [group.read(lambda it: it.names) for group in trio.groups.values()]
+        assert names == [("SELL", "SELL")] * 3
+
+
+def test_a_migration_that_another_member_has_run_is_kept(tmp_path):
+    scripts = ("CREATE TABLE t (n); INSERT INTO t VALUES ('A')", "UPDATE t SET n = norm(n)")
+    complete = with_function(str.lower, *scripts)
+    with Trio(tmp_path) as trio:
+        trio.start(complete, 1, 2)
+        trio.start(with_function(None, *scripts), 3)
+        trio.groups[3].barrier()
+        assert trio.groups[1].upgrade() == 2
+        assert "if another member has run it, keep the script" in stop_reason(trio.groups[3])
+        trio.start(complete, 3)
+        assert trio.query("SELECT n FROM t") == [[("a",)]] * 3
+        assert trio.groups[1].verify().differing == ()
+
+
+def test_the_previous_program_cures_a_changed_function_of_an_index(tmp_path):
+    schema = "CREATE TABLE t (n); CREATE INDEX i ON t (norm(n))"
+    with started(tmp_path, with_function(str.lower, schema)) as group:
+        group.propose(sql("INSERT INTO t VALUES ('Tea'), ('Milk')"))
+    with (
+        started(tmp_path, with_function(str.upper, schema)) as group,
+        pytest.raises(raft.OutcomeUnknown, match="start the previous program"),
+    ):
+        group.propose(sql("UPDATE t SET n = 'Rum' WHERE rowid = 1"))
+    with started(tmp_path, with_function(str.lower, schema)) as group:
+        assert query(group, "SELECT n FROM t ORDER BY norm(n)") == [("Milk",), ("Rum",)]
+        assert query(group, "PRAGMA integrity_check") == [("ok",)]
+
+
+def test_a_cluster_without_logs_starts_from_the_newest_export(tmp_path):
+    kind = with_scripts("CREATE TABLE t (n)")
+    with Trio(tmp_path) as trio:
+        trio.start(kind, 1, 2, 3)
+        trio.groups[1].propose(sql("INSERT INTO t VALUES (1)"))
+        trio.groups[3].barrier()
+        trio.stop(1)
+        trio.groups[2].propose(sql("INSERT INTO t VALUES (2)"))
+    counts = {}
+    for id in (1, 2, 3):
+        with (
+            closing(sqlite3.connect(tmp_path / f"db-{id}")) as db,
+            closing(sqlite3.connect(tmp_path / f"export-{id}")) as export,
+        ):
+            db.backup(export)
+            counts[id] = len(export.execute("SELECT n FROM t").fetchall())
+    assert counts[1] == 1
+    import_file(tmp_path / f"export-{max(counts, key=counts.get)}", kind, tmp_path / "backup")
+    with restored(tmp_path / "backup", kind, count=3) as groups:
+        assert [query(group, "SELECT n FROM t") for group in groups] == [[(1,), (2,)]] * 3
