@@ -120,14 +120,16 @@ impl Stopped {
         if error.is_beyond_repair() {
             failure.message += &format!(
                 ". Check the hardware, delete nothing, and start every host that can start. If \
-                 this one runs, `raftcore snapshot` repairs its folder. Otherwise, if the other \
-                 members have a leader, move this folder and any database aside, start its host, \
-                 and run `raftcore members add` on one of them. Only if too many folders are \
-                 permanently lost, use `raftcore recover` on the others: this folder counts as \
-                 lost. If all are lost, export the state machine's database, if it has one. \
-                 Otherwise run `raftcore backup {} --last-snapshot --to-folder NEW`, do the same \
-                 on the other members, and give `raftcore restore` the backup with the highest \
-                 index",
+                 this one runs, `raftcore snapshot` repairs its folder. Otherwise, if each of its \
+                 groups is ready on other members, move this folder and any database aside, start \
+                 its host, and run `raftcore members add` on one of them. Only if too many folders \
+                 are permanently lost, use `raftcore recover` on the others: this folder counts as \
+                 lost. If all are lost, the latest commands can be lost too. If the state machine \
+                 has a database, export every member's, and start a new cluster from the newest \
+                 (SQLite: docs/src/host-sqlite-import.md). Otherwise run \
+                 `raftcore backup {} --last-snapshot --to-folder NEW`, do the same on the other \
+                 members, and give `raftcore restore` an empty folder and the backup with the \
+                 highest index",
                 shell::path(&self.path)
             );
         }

@@ -117,8 +117,8 @@ impl fmt::Display for Failure {
                 "the state machine's database has applied entry {state}, which the log in this \
                  folder does not have (it ends at entry {log}). Use the folder that belongs to \
                  this database. If that folder is lost, the database may be the only copy of your \
-                 data: move both aside and add the host again only while the other members have a \
-                 leader"
+                 data: move both aside and add the host again only while each of its groups is \
+                 ready on other members"
             ),
             Self::WrongHost { owner, opener } => write!(
                 f,

@@ -122,7 +122,8 @@ impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         const OTHER_CLUSTER: &str = "Correct the addresses, or stop the host that does not belong \
             here. Check first which cluster has your data: a host's folder may be the only copy. \
-            To move a host into another cluster, move its folder aside and add it there";
+            To move a host into another cluster, move its folder aside and add it there. All the \
+            folder's groups then lose this member: move it only if they keep a majority";
         match self {
             Self::Version(Version(other)) => write!(
                 f,
@@ -157,16 +158,16 @@ impl fmt::Display for Refusal {
             Self::GroupIdentity { hosts: [a, b], group } => write!(
                 f,
                 "host {b} belongs to another cluster than host {a}: their group {group} was \
-                 founded or recovered separately. {OTHER_CLUSTER}. The folder's other groups \
-                 then lose this member too: move it only if they keep a majority"
+                 founded or recovered separately. {OTHER_CLUSTER}"
             ),
             // raft-cli/src/commands/advice.rs matches "add_member".
             Self::OldCopy(host) => write!(
                 f,
                 "the folder of host {host} is an older copy, or a host has run on a clone of it. \
                  Stop any stray copy. Move nothing unless the real host has stopped with this \
-                 message. Then, only while the other members have a leader, move the folder and \
-                 any database aside, start the host and add it again with add_member"
+                 message. Then, only while each of its groups is ready on other members, move the \
+                 folder and any database aside, start the host, and add it again at its real \
+                 address with add_member"
             ),
         }
     }
