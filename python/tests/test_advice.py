@@ -3,7 +3,7 @@
 import dataclasses
 import enum
 import sqlite3
-from contextlib import closing, nullcontext
+from contextlib import closing
 
 import pytest
 from processes import wait_until
@@ -11,7 +11,7 @@ from sqlite_support import Scripted, Trio, query, restored, sql, started, with_s
 
 import raftcore as raft
 from raftcore.codecs import MsgspecCodec
-from raftcore.sqlite import import_file
+from raftcore.sqlite import Database, import_file
 
 
 def stop_reason(group):
@@ -74,39 +74,32 @@ def test_new_enum_values_are_kept_once_members_have_applied_them(tmp_path):
         kind = enum.Enum("Kind", names)
         order = dataclasses.make_dataclass("Order", [("kind", kind)])
 
-        class Orders(raft.StateMachine, codec=MsgspecCodec(order)):
-            names = ()
+        class Orders(Database, codec=MsgspecCodec(order)):
+            migrations = ("CREATE TABLE t (name)",)
 
             def apply(self, command, at):
-                self.names = (*self.names, command.kind.name)
+                self.db.execute("INSERT INTO t VALUES (?)", (command.kind.name,))
 
-            def save(self):
-                return self.names
-
-            def restore(self, snapshot):
-                self.names = snapshot
-
-        return lambda _: nullcontext(Orders()), order(kind.SELL)
+        return Orders, order(kind.SELL)
 
     old, old_command = program("BUY SELL")
     new, new_command = program("BUY HOLD SELL")
     with Trio(tmp_path) as trio:
         trio.start(old, 1, 2, 3)
-        trio.groups[3].propose(old_command)
-        for id in (1, 2):
-            trio.groups[id].barrier()
-            trio.groups[id].snapshot()
+        trio.groups[3].barrier()
         trio.stop(3)
+        trio.groups[1].propose(old_command)
+        trio.groups[2].barrier()
         trio.start(new, 1, 2)
         trio.groups[1].propose(new_command)
         trio.start(new, 3)
-        assert "keep those: call `snapshot` there, and replace" in stop_reason(trio.groups[3])
+        assert "call `snapshot`, `verify` and `snapshot`" in stop_reason(trio.groups[3])
         for id in (1, 2):
-            trio.groups[id].barrier()
+            trio.groups[id].snapshot()
+            trio.groups[id].verify(timeout=5)
             trio.groups[id].snapshot()
         trio.replace_third_disk(new)
-        names = [group.read(lambda it: it.names) for group in trio.groups.values()]
-        assert names == [("SELL", "SELL")] * 3
+        assert trio.query("SELECT name FROM t") == [[("SELL",), ("SELL",)]] * 3
 
 
 def test_a_migration_that_another_member_has_run_is_kept(tmp_path):

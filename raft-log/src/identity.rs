@@ -21,7 +21,7 @@ pub(crate) const NEW_IDENTITY: &str = "new.raftcore-log";
 const FORMAT: u32 = 1;
 const CUT_SHORT: &str = "the log is truncated, so confirmed writes may be lost. Copy the folder \
                          again while no program has it open. Replace this member only while the \
-                         others have a leader";
+                         others have a leader in each of its groups";
 
 /// Identifies the newest log file to which a batch has been written.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -110,8 +110,9 @@ fn without_quorum(group: &Value, host: &Value) -> Option<String> {
 /// If the host's message `reason` recommends `add_member`, returns a hint on recovering a lost
 /// quorum. `add_member` needs a quorum, and the host cannot know whether the group still has one.
 pub(super) fn about_being_added(reason: &str) -> Option<String> {
-    let advice = "Adding this host needs a leader. If too few members are left, use \
-                  `raftcore recover` (docs/src/lost-quorum.md).";
+    let advice = "Adding this host needs a leader, so start the members that are down. Only if \
+                  too many folders are permanently lost, use `raftcore recover` \
+                  (docs/src/lost-quorum.md).";
     // The reasons with this word come from peers/handshake.rs and membership/founding.rs in
     // raft-host/src/engine.
     reason.contains("add_member").then(|| advice.to_owned())

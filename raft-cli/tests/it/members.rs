@@ -117,7 +117,9 @@ fn a_host_started_on_outdated_data_is_not_reported_as_alive() {
     site.expect(1, "ready copy").says("older copy");
     site.until("status copy").says("The host has stopped");
     site.stop(2);
-    site.expect(0, "status copy").says("Adding this host needs a leader");
+    let status = site.expect(0, "status copy");
+    status.says("Adding this host needs a leader");
+    status.says("Only if too many folders are permanently lost");
 }
 
 #[test]

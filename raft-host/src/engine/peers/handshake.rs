@@ -123,7 +123,8 @@ impl fmt::Display for Refusal {
         const OTHER_CLUSTER: &str = "Correct the addresses, or stop the host that does not belong \
             here. Check first which cluster has your data: a host's folder may be the only copy. \
             To move a host into another cluster, move its folder aside and add it there. All the \
-            folder's groups then lose this member: move it only if they keep a majority";
+            folder's groups then lose this member: move it only if those that you need keep a \
+            majority";
         match self {
             Self::Version(Version(other)) => write!(
                 f,

@@ -204,7 +204,8 @@ def _member(kind: Any, value: Any, name: str | None = None) -> Any:
                 f"{kind.__name__}.{meant} has another value than when it was stored: give each "
                 "name its old value again, and write the values out instead of using `auto()`. "
                 "But if members have already applied commands with the new values, keep those: "
-                "call `snapshot` there, and replace this member's disk while they have a leader"
+                "call `snapshot`, `verify` and `snapshot` on each of them. Then take the steps of "
+                '"Replace a lost disk" in the guide (docs/src/host-members.md) for this member'
             )
     return member
 
