@@ -616,8 +616,10 @@ def test_a_survivor_remembers_a_removal_after_a_kill(tmp_path):
             await one.wait_for_leader()
             survivor, removed = (one, two) if one.is_leader else (two, one)
             assert (await survivor.remove(removed.id)).voters == (survivor.id,)
-            # A copy of the open folder holds what a kill would leave.
-            shutil.copytree(tmp_path / str(survivor.id), tmp_path / "killed")
+            # A copy of the open folder holds what a kill would leave. The default way to copy calls
+            # CopyFile2 on Windows, which Wine lacks.
+            folder = tmp_path / str(survivor.id)
+            shutil.copytree(folder, tmp_path / "killed", copy_function=shutil.copyfile)
         async with member(survivor.id, "killed") as alone:
             await alone.wait_for_leader()
             assert alone.status().conf_state.voters == (survivor.id,)
