@@ -20,8 +20,8 @@ pub(crate) const NEW_IDENTITY: &str = "new.raftcore-log";
 /// The version of the log's on-disk format.
 const FORMAT: u32 = 1;
 const CUT_SHORT: &str = "the log is truncated, so confirmed writes may be lost. Copy the folder \
-                         again while no program has it open. Replace this member only while each \
-                         group has a leader";
+                         again while no program has it open. Replace this member only if others \
+                         lead all its groups";
 
 /// Identifies the newest log file to which a batch has been written.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

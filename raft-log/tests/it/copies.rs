@@ -10,7 +10,7 @@ use raftcore_log::{Disk, ErrorKind, Folder, PowerLoss, SimDisk, inspect};
 
 use crate::support::{Temporary, compact_all, open, read_all, small_options, write_entries};
 
-const CURE: &str = "has it open. Replace this member only while each group has a leader";
+const CURE: &str = "has it open. Replace this member only if others lead all its groups";
 
 fn contents(disk: &SimDisk, name: &str, bytes: u64) -> Vec<u8> {
     let mut contents = vec![0; bytes as usize];
