@@ -14,6 +14,7 @@ from pathlib import Path
 from ..native import _check_digest_is_wanted
 from . import damage
 from .connection import GuardedConnection
+from .pending import PendingRead
 
 _SCHEMA = "SELECT type, name, sql FROM sqlite_master ORDER BY type, name"
 # A virtual table has no root page. It keeps its rows in ordinary tables.
@@ -37,27 +38,15 @@ def of(db: GuardedConnection) -> dict[str, str]:
 def freeze(db: GuardedConnection) -> Callable[[], dict[str, str]]:
     """Return a function that another thread calls later, for what `of` would return now. Call this
     directly after a commit."""
-    with damage.naming_cure(db._path):
+    path = db._path
+
+    def digest(reader: sqlite3.Connection) -> dict[str, str]:
+        with damage.naming_cure(path):
+            return _hash_rows(lambda query: closing(reader.execute(query)), queries)
+
+    with damage.naming_cure(path):
         queries = _queries(db)
-        return _PendingDigest(db._path, _open_reader(db._path, queries.values()), queries)
-
-
-class _PendingDigest:
-    def __init__(
-        self, path: Path | str, reader: sqlite3.Connection, queries: dict[str, str]
-    ) -> None:
-        self._path = path
-        self._reader = reader
-        self._queries = queries
-
-    def __call__(self) -> dict[str, str]:
-        with damage.naming_cure(self._path), closing(self._reader) as reader:
-            return _hash_rows(lambda query: closing(reader.execute(query)), self._queries)
-
-    def __del__(self) -> None:
-        # A closing host may drop this without a call. Only the garbage collector frees a
-        # connection, and until then the database's `close` would leave commits in the -wal file.
-        self._reader.close()
+        return PendingRead(_open_reader(path, queries.values()), digest)
 
 
 class ReaderCheck:

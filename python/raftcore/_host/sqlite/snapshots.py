@@ -5,14 +5,13 @@ from __future__ import annotations
 import re
 import shutil
 import sqlite3
-import weakref
 from collections.abc import Callable, Generator
 from contextlib import closing, contextmanager
-from functools import partial
 from pathlib import Path
 from typing import BinaryIO, NoReturn
 
 from . import damage, errors, files
+from .pending import PendingRead
 
 # Only these findings count: the heading of those about pages, and the one about an unreadable row.
 # Others, such as those about constraints, can be the same on all members.
@@ -39,15 +38,10 @@ class Snapshots:
         if self._damage:
             reader.close()
             return self._refuse
-        write = partial(self._write, reader)
-        # A closing host may drop this without a call. Only the garbage collector frees a
-        # connection, and until then the database's `close` would leave commits in the -wal file.
-        # At the exit, a thread of the host may still use the reader.
-        weakref.finalize(write, reader.close).atexit = False
-        return write
+        return PendingRead(reader, self._write)
 
     def _write(self, reader: sqlite3.Connection, file: BinaryIO) -> None:
-        with closing(reader), files.scratch(f"{self._path}-saving") as path:
+        with files.scratch(f"{self._path}-saving") as path:
             with (
                 self._noting_damage(),
                 closing(sqlite3.connect(path, isolation_level=None)) as copy,
