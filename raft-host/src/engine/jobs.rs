@@ -176,12 +176,9 @@ impl Job {
                 let output = machine.run(task, versions);
                 Finished::Called { group, machine, output }
             }
-            // A copy is not read back, because decoding would run beside the commands. A
-            // `Deserialize` that sets a static, such as the next id, would undo their work.
-            Work::SaveCopy { save, copy } => Finished::CopySaved {
-                group: GroupId(save.storage.id()),
-                saved: save.write(copy, None),
-            },
+            Work::SaveCopy { save, copy } => {
+                Finished::CopySaved { group: GroupId(save.storage.id()), saved: save.write(copy) }
+            }
             Work::DigestCopy { group, order, copy } => {
                 Finished::CopyDigested { group, digest: digest::of(&order, copy) }
             }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::Link;
 use super::single::SingleThread;
-use crate::types::state_machine::{ApplyError, At, Frozen, SnapshotCheck, StateMachine};
+use crate::types::state_machine::{ApplyError, At, Frozen, StateMachine};
 
 struct Confined<T: Send + 'static> {
     /// The wrapped value; `None` once it is taken.
@@ -152,10 +152,6 @@ impl StateMachine for Confined<Box<dyn StateMachine>> {
 
     fn may_prune_timers(&self) -> bool {
         self.get().may_prune_timers()
-    }
-
-    fn snapshot_check(&self) -> Option<SnapshotCheck> {
-        self.get().snapshot_check()
     }
 
     fn run_read_function(&self, read: Box<dyn FnOnce() + Send>) {

@@ -10,7 +10,7 @@ use super::frozen_digest::{FrozenDigest, saved};
 use super::referee::{Observation, Referee, Value};
 use crate::engine::{guarded, is_digest_abandoned};
 use crate::types::lock;
-use crate::types::state_machine::{ApplyError, At, Frozen, SnapshotCheck, StateMachine};
+use crate::types::state_machine::{ApplyError, At, Frozen, StateMachine};
 
 /// A state machine under test, with extra methods to compare its state and to format values for a
 /// failure report. The typed API and the language bindings implement this trait.
@@ -346,12 +346,6 @@ impl StateMachine for Observed {
             out.write_all(&index.to_le_bytes())?;
             write(out)
         }))
-    }
-
-    fn snapshot_check(&self) -> Option<SnapshotCheck> {
-        let check = self.subject.machine().snapshot_check()?;
-        // The application's state follows the index that `save` writes.
-        Some(Box::new(|bytes| check(&bytes[size_of::<u64>()..])))
     }
 
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {

@@ -159,16 +159,6 @@ pub(super) fn write_state<T: Serialize + DeserializeOwned>(
     out.write_all(&bytes)
 }
 
-/// Decodes a snapshot as `restore` does. A deep state is skipped, because decoding needs more stack
-/// than encoding, and an overflow would crash every member.
-pub(super) fn check_readable<T: DeserializeOwned>(mut bytes: &[u8]) -> io::Result<()> {
-    if check_depth(bytes).is_err() || T::deserialize(&mut Deserializer::new(bytes)).is_ok() {
-        return Ok(());
-    }
-    // Tracking the path is slow, so only a state that has failed is decoded with it.
-    read_state::<T>(&mut bytes).map(drop)
-}
-
 fn write_unchecked(state: &impl Serialize, out: &mut dyn Write) -> io::Result<()> {
     const FAILURE: &str = "the state cannot be written";
     let mut out = BufWriter::new(out);

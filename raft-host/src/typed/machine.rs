@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 
 use super::codec;
 use crate::types::lock;
-use crate::types::state_machine::{At, Frozen, RAN_DEFAULT, SnapshotCheck};
+use crate::types::state_machine::{At, Frozen, RAN_DEFAULT};
 
 /// A [state machine](crate::StateMachine) that uses the application's own types instead of bytes.
 /// The rules of the byte-level trait apply: `apply` must be deterministic, and the host calls one
@@ -114,10 +114,8 @@ pub trait StateMachine: Snapshot + Send + 'static {
 /// derives `Serialize` and `Deserialize`. Implement it yourself for a state that serde cannot
 /// encode, such as a database.
 ///
-/// The automatic implementation decodes a snapshot before the host stores it, and drops that copy.
-/// If decoding fails, the snapshot fails and the log stays. A state of over 4 MiB, or one that is
-/// nested more than 128 levels deep, is stored without this check. So is the output of your own
-/// implementation, and of [`freeze`](StateMachine::freeze).
+/// Serde cannot read everything that it writes, and the host does not read a snapshot back. So run
+/// your state in a [simulation](crate::testing), which does.
 pub trait Snapshot {
     /// Writes the whole state as a snapshot. See [`crate::StateMachine::save`].
     ///
@@ -131,18 +129,7 @@ pub trait Snapshot {
     /// # Errors
     /// An error stops this member.
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()>;
-
-    /// The host's check of a snapshot. Only the automatic `restore` can run without a state.
-    #[doc(hidden)]
-    fn automatic_snapshot_check() -> Option<CheckFunction>
-    where
-        Self: Sized,
-    {
-        None
-    }
 }
-
-type CheckFunction = fn(&[u8]) -> io::Result<()>;
 
 impl<T: Serialize + DeserializeOwned> Snapshot for T {
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
@@ -152,10 +139,6 @@ impl<T: Serialize + DeserializeOwned> Snapshot for T {
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
         *self = codec::read_state(from)?;
         Ok(())
-    }
-
-    fn automatic_snapshot_check() -> Option<CheckFunction> {
-        Some(codec::check_readable::<T>)
     }
 }
 
@@ -216,10 +199,6 @@ impl<S: StateMachine> crate::StateMachine for Adapter<S> {
 
     fn freeze(&self) -> Option<Frozen> {
         lock(&self.0).freeze()
-    }
-
-    fn snapshot_check(&self) -> Option<SnapshotCheck> {
-        Some(Box::new(S::automatic_snapshot_check()?))
     }
 
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {

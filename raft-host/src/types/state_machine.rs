@@ -216,13 +216,6 @@ pub trait StateMachine: Send {
         self.on_version(version)
     }
 
-    /// For typed state machines: a function that fails if `restore` could not read a snapshot. The
-    /// host calls it before it stores what `save` has written, unless that is large.
-    #[doc(hidden)]
-    fn snapshot_check(&self) -> Option<SnapshotCheck> {
-        None
-    }
-
     /// Runs a closure that the application has submitted as a read. The simulation in `testing`
     /// overrides this method to check that the read does not change the state.
     #[doc(hidden)]
@@ -234,9 +227,6 @@ pub trait StateMachine: Send {
 /// A point-in-time copy of a state machine's state, as a function that writes the copy. Another
 /// thread calls the function to write a snapshot or a digest.
 pub type Frozen = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
-
-/// Decodes the bytes that `save` has written, without touching the state machine.
-pub(crate) type SnapshotCheck = Box<dyn FnOnce(&[u8]) -> io::Result<()> + Send>;
 
 /// The position and time of a command in its group's history. They are the same on all members.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

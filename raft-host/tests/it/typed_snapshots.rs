@@ -1,10 +1,10 @@
-//! Tests that the host stores no typed snapshot that it cannot read, and of the guide's advice for
-//! one that is stored already.
+//! Tests typed snapshots, and the guide's advice for those that serde cannot read.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, Read, Write};
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::Barrier;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -89,9 +89,39 @@ fn tagged() -> BTreeMap<String, Tagged> {
     [("web".to_owned(), Tagged::Up { address: "127.0.0.1:80".parse().unwrap() })].into()
 }
 
-fn assert_refused(value: impl Value, expected: &str) {
+/// Reads its snapshots back, as the guide shows.
+#[derive(Default, Serialize, Deserialize)]
+struct Checked<T> {
+    value: T,
+    commands: u64,
+}
+
+impl<T: Value + Default> StateMachine for Checked<T> {
+    type Command = ();
+    type Output = ();
+    type Rejection = ();
+
+    fn apply(&mut self, (): (), _: At) -> Result<(), ApplyError<()>> {
+        self.commands += 1;
+        Ok(())
+    }
+
+    // ANCHOR: checked
+    fn freeze(&self) -> Option<Frozen> {
+        let mut bytes = Vec::new();
+        let checked = self.save(&mut bytes).and_then(|()| Self::default().restore(&mut &bytes[..]));
+        Some(Box::new(move |out| checked.and_then(|()| out.write_all(&bytes))))
+    }
+    // ANCHOR_END: checked
+}
+
+fn open_checked<T: Value + Default>(cluster: &Cluster, host: u64, value: T) -> Group<Checked<T>> {
+    cluster.host(host).typed_group(2, Checked { value, commands: 0 }).unwrap()
+}
+
+fn assert_refused(value: impl Value + Default, expected: &str) {
     let mut cluster = Cluster::founded(&[1]);
-    let group = open::<_, DIRECT>(&cluster, 1, value.clone());
+    let group = open_checked(&cluster, 1, value.clone());
     group.propose(&()).unwrap();
     for error in [group.snapshot().unwrap_err(), group.backup(&mut Vec::new()).unwrap_err()] {
         assert_eq!(error.kind, ErrorKind::NotAccepted);
@@ -102,13 +132,54 @@ fn assert_refused(value: impl Value, expected: &str) {
     assert_eq!(names.filter(|name| name.to_string_lossy().contains("snap")).count(), 0);
     group.propose(&()).unwrap();
     cluster.restart(1);
-    assert_eq!(open::<_, DIRECT>(&cluster, 1, value).read(|holder| holder.commands), Ok(2));
+    assert_eq!(open_checked(&cluster, 1, value).read(|checked| checked.commands), Ok(2));
 }
 
 #[test]
-fn an_unreadable_snapshot_fails_with_its_path_and_the_log_stays() {
+fn with_the_guides_check_an_unreadable_snapshot_fails_with_its_path_and_the_log_stays() {
     assert_refused(tagged(), "cannot be read: value.web: invalid type");
     assert_refused(Skipping::default(), "value: missing field `tags`");
+    assert_refused((Skipping::default(), "x".repeat(5 << 20)), "value[0]: missing field `tags`");
+}
+
+#[test]
+fn with_the_guides_check_a_readable_snapshot_is_stored() {
+    let mut cluster = Cluster::founded(&[1]);
+    let group = open_checked(&cluster, 1, 7_u8);
+    group.propose(&()).unwrap();
+    group.snapshot().unwrap();
+    cluster.restart(1);
+    let restored = open_checked(&cluster, 1, 0_u8).read(|it| (it.value, it.commands));
+    assert_eq!(restored, Ok((7, 1)));
+}
+
+#[test]
+fn a_snapshot_neither_decodes_nor_drops_a_state() {
+    static DECODED: AtomicUsize = AtomicUsize::new(0);
+
+    fn counted<'a, D: Deserializer<'a>>(from: D) -> Result<PathBuf, D::Error> {
+        DECODED.fetch_add(1, Ordering::SeqCst);
+        PathBuf::deserialize(from)
+    }
+
+    #[derive(Clone, Serialize, Deserialize)]
+    struct OwnedFile(#[serde(deserialize_with = "counted")] PathBuf);
+
+    impl Drop for OwnedFile {
+        fn drop(&mut self) {
+            let _ = fs::remove_file(&self.0);
+        }
+    }
+
+    let cluster = Cluster::founded(&[1]);
+    let path = cluster.path(1).with_extension("cache");
+    fs::write(&path, "rows").unwrap();
+    let group = open::<_, DIRECT>(&cluster, 1, OwnedFile(path.clone()));
+    group.propose(&()).unwrap();
+    group.snapshot().unwrap();
+    group.propose(&()).unwrap();
+    group.backup(&mut Vec::new()).unwrap();
+    assert_eq!((path.exists(), DECODED.load(Ordering::SeqCst)), (true, 0));
 }
 
 /// Takes its ids from a static, which a restore sets.
@@ -163,17 +234,6 @@ fn a_frozen_snapshot_does_not_undo_later_commands_through_deserialize() {
     assert_eq!(group.propose(&()), Ok(2));
 }
 
-fn panic_instead<'a, D: Deserializer<'a>>(_: D) -> Result<u8, D::Error> {
-    panic!("on purpose")
-}
-
-#[test]
-fn a_panic_in_decoding_fails_only_the_snapshot() {
-    #[derive(Clone, Serialize, Deserialize)]
-    struct Panicking(#[serde(deserialize_with = "panic_instead")] u8);
-    assert_refused(Panicking(0), "on purpose");
-}
-
 #[test]
 fn with_single_thread_no_other_thread_decodes_a_state() {
     fn on_single<'a, D: Deserializer<'a>>(from: D) -> Result<u8, D::Error> {
@@ -186,23 +246,23 @@ fn with_single_thread_no_other_thread_decodes_a_state() {
     let frozen = open::<_, ENCODED_IN_FREEZE>(&cluster, 1, Bound(0));
     frozen.propose(&()).unwrap();
     frozen.snapshot().unwrap();
-    let unreadable = Holder::<_> { value: tagged(), commands: 0 };
-    let direct = cluster.host(1).typed_group(3, unreadable).unwrap();
-    direct.propose(&()).unwrap();
-    assert!(direct.snapshot().unwrap_err().reason.contains("value.web"));
+    let unreadable = Checked { value: tagged(), commands: 0 };
+    let checked = cluster.host(1).typed_group(3, unreadable).unwrap();
+    checked.propose(&()).unwrap();
+    assert!(checked.snapshot().unwrap_err().reason.contains("value.web"));
 }
 
 #[test]
 fn an_unreadable_state_has_a_digest_after_a_failed_snapshot() {
     let cluster = Cluster::founded(&[1, 2, 3]);
-    let one = open::<_, DIRECT>(&cluster, 1, tagged());
+    let one = open_checked(&cluster, 1, tagged());
     open::<_, FROZEN>(&cluster, 2, tagged());
     open::<_, ENCODED_IN_FREEZE>(&cluster, 3, tagged());
     one.propose(&()).unwrap();
     one.snapshot().unwrap_err();
     let verification = one.verify().unwrap();
     assert_eq!((verification.differing, verification.silent), (vec![], vec![]));
-    one.read(|holder| holder.save(&mut Vec::new())).unwrap().unwrap();
+    one.read(|checked| checked.save(&mut Vec::new())).unwrap().unwrap();
 }
 
 #[test]
@@ -215,33 +275,9 @@ fn the_test_kit_compares_an_unreadable_state_and_reports_its_snapshot() {
         }
         simulation.check().unwrap_err().reason
     }
-    let (direct, frozen) = (report::<DIRECT>(), report::<FROZEN>());
-    assert!(direct.contains("no snapshot was made") && direct.contains("value.web"), "{direct}");
-    assert!(frozen.contains("cannot be read: value.web"), "{frozen}");
-}
-
-#[test]
-fn a_snapshot_is_read_back_up_to_4_mib() {
-    let padded = |len| (Skipping::default(), "x".repeat(len));
-    let mut bytes = Vec::new();
-    Holder::<_> { value: padded(1 << 20), commands: 1 }.save(&mut bytes).unwrap();
-    let fitting = (5 << 20) - bytes.len();
-    assert!(snapshot(padded(fitting)).is_err());
-    assert_eq!(snapshot(padded(fitting + 1)), Ok(()));
-}
-
-#[test]
-fn a_snapshot_is_read_back_up_to_128_levels() {
-    #[derive(Clone, Serialize, Deserialize)]
-    enum Nested {
-        End(Skipping),
-        More(Box<Self>),
+    for report in [report::<DIRECT>(), report::<FROZEN>()] {
+        assert!(report.contains("cannot be read: value.web"), "{report}");
     }
-    // `Holder`, `End` and `Skipping` are three levels.
-    let end = || Nested::End(Skipping::default());
-    let nested = |levels| (3..levels).fold(end(), |inner, _| Nested::More(Box::new(inner)));
-    assert!(snapshot(nested(128)).is_err());
-    assert_eq!(snapshot(nested(129)), Ok(()));
 }
 
 #[test]
@@ -298,29 +334,6 @@ fn a_failure_to_encode_names_the_field_or_the_writers_error() {
     assert!(error.to_string().contains("failed to write whole buffer"), "{error}");
 }
 
-/// Stores the bytes as they are, as a release without the check did.
-struct Unchecked(Vec<u8>);
-
-impl Snapshot for Unchecked {
-    fn save(&self, out: &mut dyn Write) -> io::Result<()> {
-        out.write_all(&self.0)
-    }
-
-    fn restore(&mut self, _: &mut dyn Read) -> io::Result<()> {
-        Ok(())
-    }
-}
-
-impl StateMachine for Unchecked {
-    type Command = ();
-    type Output = ();
-    type Rejection = ();
-
-    fn apply(&mut self, (): (), _: At) -> Result<(), ApplyError<()>> {
-        Ok(())
-    }
-}
-
 // ANCHOR: repaired
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(tag = "state")]
@@ -350,9 +363,7 @@ fn stored_address<'a, D: Deserializer<'a>>(from: D) -> Result<SocketAddr, D::Err
 /// Stores a snapshot of `old`, which `Old` cannot read, and returns what `New` makes of it.
 fn repaired<Old: Value, New: Value>(old: Vec<Old>) -> Vec<New> {
     let mut cluster = Cluster::founded(&[1]);
-    let mut bytes = Vec::new();
-    Holder::<_> { value: old, commands: 1 }.save(&mut bytes).unwrap();
-    let unchecked = cluster.host(1).typed_group(2, Unchecked(bytes)).unwrap();
+    let unchecked = open::<_, DIRECT>(&cluster, 1, old);
     unchecked.propose(&()).unwrap();
     unchecked.snapshot().unwrap();
 

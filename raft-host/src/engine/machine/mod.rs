@@ -260,10 +260,7 @@ impl Machine {
                 let digest = digest::of_machine(&order, &**self.program);
                 return Ok(Output::Digested { is_durable, digest });
             }
-            Task::Save(save) => {
-                let check = self.program.snapshot_check();
-                return Ok(Output::Saved(save.write(|out| self.program.save(out), check)));
-            }
+            Task::Save(save) => return Ok(Output::Saved(save.write(|out| self.program.save(out)))),
         };
         self.deadline = self.program.next_deadline();
         Ok(output)
