@@ -114,8 +114,8 @@ pub trait StateMachine: Snapshot + Send + 'static {
 /// derives `Serialize` and `Deserialize`. Implement it yourself for a state that serde cannot
 /// encode, such as a database.
 ///
-/// Serde cannot read everything that it writes, and the host does not read a snapshot back. So run
-/// your state in a [simulation](crate::testing), which does.
+/// Serde cannot read everything that it writes, and the host stores such a snapshot too. So test
+/// that `restore` reads what `save` writes.
 pub trait Snapshot {
     /// Writes the whole state as a snapshot. See [`crate::StateMachine::save`].
     ///

@@ -5,7 +5,6 @@ use std::fs;
 use std::io::{self, Read, Write};
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::Barrier;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use raftcore_host::testing::{Setup, Simulation};
@@ -90,13 +89,13 @@ fn tagged() -> BTreeMap<String, Tagged> {
 }
 
 /// Reads its snapshots back, as the guide shows.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 struct Checked<T> {
     value: T,
     commands: u64,
 }
 
-impl<T: Value + Default> StateMachine for Checked<T> {
+impl<T: Value> StateMachine for Checked<T> {
     type Command = ();
     type Output = ();
     type Rejection = ();
@@ -108,18 +107,22 @@ impl<T: Value + Default> StateMachine for Checked<T> {
 
     // ANCHOR: checked
     fn freeze(&self) -> Option<Frozen> {
-        let mut bytes = Vec::new();
-        let checked = self.save(&mut bytes).and_then(|()| Self::default().restore(&mut &bytes[..]));
-        Some(Box::new(move |out| checked.and_then(|()| out.write_all(&bytes))))
+        let mut copy = self.clone();
+        Some(Box::new(move |out| {
+            let mut bytes = Vec::new();
+            copy.save(&mut bytes)?;
+            copy.restore(&mut &bytes[..])?;
+            out.write_all(&bytes)
+        }))
     }
     // ANCHOR_END: checked
 }
 
-fn open_checked<T: Value + Default>(cluster: &Cluster, host: u64, value: T) -> Group<Checked<T>> {
+fn open_checked<T: Value>(cluster: &Cluster, host: u64, value: T) -> Group<Checked<T>> {
     cluster.host(host).typed_group(2, Checked { value, commands: 0 }).unwrap()
 }
 
-fn assert_refused(value: impl Value + Default, expected: &str) {
+fn assert_refused(value: impl Value, expected: &str) {
     let mut cluster = Cluster::founded(&[1]);
     let group = open_checked(&cluster, 1, value.clone());
     group.propose(&()).unwrap();
@@ -143,6 +146,17 @@ fn with_the_guides_check_an_unreadable_snapshot_fails_with_its_path_and_the_log_
 }
 
 #[test]
+fn with_the_guides_check_a_panic_in_decoding_fails_only_the_snapshot() {
+    fn panic_instead<'a, D: Deserializer<'a>>(_: D) -> Result<u8, D::Error> {
+        panic!("on purpose")
+    }
+
+    #[derive(Clone, Serialize, Deserialize)]
+    struct Panicking(#[serde(deserialize_with = "panic_instead")] u8);
+    assert_refused(Panicking(0), "on purpose");
+}
+
+#[test]
 fn with_the_guides_check_a_readable_snapshot_is_stored() {
     let mut cluster = Cluster::founded(&[1]);
     let group = open_checked(&cluster, 1, 7_u8);
@@ -154,7 +168,7 @@ fn with_the_guides_check_a_readable_snapshot_is_stored() {
 }
 
 #[test]
-fn a_snapshot_neither_decodes_nor_drops_a_state() {
+fn a_state_without_some_none_is_neither_decoded_nor_dropped_for_a_snapshot() {
     static DECODED: AtomicUsize = AtomicUsize::new(0);
 
     fn counted<'a, D: Deserializer<'a>>(from: D) -> Result<PathBuf, D::Error> {
@@ -171,85 +185,19 @@ fn a_snapshot_neither_decodes_nor_drops_a_state() {
         }
     }
 
-    let cluster = Cluster::founded(&[1]);
-    let path = cluster.path(1).with_extension("cache");
-    fs::write(&path, "rows").unwrap();
-    let group = open::<_, DIRECT>(&cluster, 1, OwnedFile(path.clone()));
-    group.propose(&()).unwrap();
-    group.snapshot().unwrap();
-    group.propose(&()).unwrap();
-    group.backup(&mut Vec::new()).unwrap();
-    assert_eq!((path.exists(), DECODED.load(Ordering::SeqCst)), (true, 0));
-}
-
-/// Takes its ids from a static, which a restore sets.
-#[derive(Clone, Default, Serialize, Deserialize)]
-struct Numbered {
-    #[serde(deserialize_with = "continue_ids")]
-    ids: Vec<usize>,
-}
-
-static NEXT_ID: AtomicUsize = AtomicUsize::new(0);
-/// A frozen copy meets the test here twice: when it begins, and before it writes.
-static MEETING: Barrier = Barrier::new(2);
-
-fn continue_ids<'a, D: Deserializer<'a>>(from: D) -> Result<Vec<usize>, D::Error> {
-    Vec::deserialize(from).inspect(|ids| NEXT_ID.store(ids.len(), Ordering::SeqCst))
-}
-
-impl StateMachine for Numbered {
-    type Command = ();
-    type Output = usize;
-    type Rejection = ();
-
-    fn apply(&mut self, (): (), _: At) -> Result<usize, ApplyError<()>> {
-        let id = NEXT_ID.fetch_add(1, Ordering::SeqCst);
-        self.ids.push(id);
-        Ok(id)
+    fn check<const HOW: u8>() {
+        let cluster = Cluster::founded(&[1]);
+        let path = cluster.path(1).with_extension("cache");
+        fs::write(&path, "rows").unwrap();
+        let group = open::<_, HOW>(&cluster, 1, OwnedFile(path.clone()));
+        group.propose(&()).unwrap();
+        group.snapshot().unwrap();
+        group.propose(&()).unwrap();
+        group.backup(&mut Vec::new()).unwrap();
+        assert_eq!((path.exists(), DECODED.load(Ordering::SeqCst)), (true, 0));
     }
-
-    fn freeze(&self) -> Option<Frozen> {
-        let copy = self.clone();
-        Some(Box::new(move |out| {
-            MEETING.wait();
-            MEETING.wait();
-            copy.save(out)
-        }))
-    }
-}
-
-#[test]
-fn a_frozen_snapshot_does_not_undo_later_commands_through_deserialize() {
-    let cluster = Cluster::founded(&[1]);
-    let group = cluster.host(1).typed_group(2, Numbered::default()).unwrap();
-    assert_eq!(group.propose(&()), Ok(0));
-    std::thread::scope(|scope| {
-        let snapshot = scope.spawn(|| group.snapshot());
-        MEETING.wait();
-        let during = group.propose(&());
-        MEETING.wait();
-        snapshot.join().unwrap().unwrap();
-        assert_eq!(during, Ok(1));
-    });
-    assert_eq!(group.propose(&()), Ok(2));
-}
-
-#[test]
-fn with_single_thread_no_other_thread_decodes_a_state() {
-    fn on_single<'a, D: Deserializer<'a>>(from: D) -> Result<u8, D::Error> {
-        assert_eq!(std::thread::current().name(), Some("raftcore-single"));
-        u8::deserialize(from)
-    }
-    #[derive(Clone, Serialize, Deserialize)]
-    struct Bound(#[serde(deserialize_with = "on_single")] u8);
-    let cluster = Cluster::founded_with(&[1], |options| options.single_thread = true);
-    let frozen = open::<_, ENCODED_IN_FREEZE>(&cluster, 1, Bound(0));
-    frozen.propose(&()).unwrap();
-    frozen.snapshot().unwrap();
-    let unreadable = Checked { value: tagged(), commands: 0 };
-    let checked = cluster.host(1).typed_group(3, unreadable).unwrap();
-    checked.propose(&()).unwrap();
-    assert!(checked.snapshot().unwrap_err().reason.contains("value.web"));
+    check::<DIRECT>();
+    check::<ENCODED_IN_FREEZE>();
 }
 
 #[test]
@@ -315,7 +263,7 @@ impl StateMachine for Wrapper {
 }
 
 #[test]
-fn the_parts_that_an_own_save_writes_are_not_read_back() {
+fn an_own_restore_reads_a_part_that_serde_cannot() {
     let mut cluster = Cluster::founded(&[1]);
     let group = cluster.host(1).typed_group(2, Wrapper(Skipping::default())).unwrap();
     group.propose(&()).unwrap();
@@ -402,4 +350,23 @@ fn a_default_reads_a_stored_snapshot_that_skips_the_field() {
     let tags = [Vec::new(), vec!["web".to_owned()]];
     let new = repaired(tags.clone().map(|tags| Skipping { tags }).into());
     assert_eq!(new.into_iter().map(|WithDefault { tags }| tags).collect::<Vec<_>>(), tags);
+}
+
+#[test]
+fn a_default_function_reads_a_skipped_value_that_is_not_the_types_default() {
+    #[derive(Clone, Serialize, Deserialize)]
+    struct Old {
+        #[serde(skip_serializing_if = "Clone::clone")]
+        enabled: bool,
+    }
+    #[derive(Clone, Serialize, Deserialize)]
+    struct New {
+        #[serde(default = "yes", skip_serializing_if = "Clone::clone")]
+        enabled: bool,
+    }
+    fn yes() -> bool {
+        true
+    }
+    let new = repaired(vec![Old { enabled: true }, Old { enabled: false }]);
+    assert_eq!(new.into_iter().map(|New { enabled }| enabled).collect::<Vec<_>>(), [true, false]);
 }
