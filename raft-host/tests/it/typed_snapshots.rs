@@ -89,13 +89,13 @@ fn tagged() -> BTreeMap<String, Tagged> {
 }
 
 /// Reads its snapshots back, as the guide shows.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 struct Checked<T> {
     value: T,
     commands: u64,
 }
 
-impl<T: Value> StateMachine for Checked<T> {
+impl<T: Value + Default> StateMachine for Checked<T> {
     type Command = ();
     type Output = ();
     type Rejection = ();
@@ -107,22 +107,22 @@ impl<T: Value> StateMachine for Checked<T> {
 
     // ANCHOR: checked
     fn freeze(&self) -> Option<Frozen> {
-        let mut copy = self.clone();
+        let mut bytes = Vec::new();
+        let saved = self.save(&mut bytes);
         Some(Box::new(move |out| {
-            let mut bytes = Vec::new();
-            copy.save(&mut bytes)?;
-            copy.restore(&mut &bytes[..])?;
+            saved?;
+            Self::default().restore(&mut &bytes[..])?;
             out.write_all(&bytes)
         }))
     }
     // ANCHOR_END: checked
 }
 
-fn open_checked<T: Value>(cluster: &Cluster, host: u64, value: T) -> Group<Checked<T>> {
+fn open_checked<T: Value + Default>(cluster: &Cluster, host: u64, value: T) -> Group<Checked<T>> {
     cluster.host(host).typed_group(2, Checked { value, commands: 0 }).unwrap()
 }
 
-fn assert_refused(value: impl Value, expected: &str) {
+fn assert_refused(value: impl Value + Default, expected: &str) {
     let mut cluster = Cluster::founded(&[1]);
     let group = open_checked(&cluster, 1, value.clone());
     group.propose(&()).unwrap();
@@ -151,7 +151,7 @@ fn with_the_guides_check_a_panic_in_decoding_fails_only_the_snapshot() {
         panic!("on purpose")
     }
 
-    #[derive(Clone, Serialize, Deserialize)]
+    #[derive(Clone, Default, Serialize, Deserialize)]
     struct Panicking(#[serde(deserialize_with = "panic_instead")] u8);
     assert_refused(Panicking(0), "on purpose");
 }
