@@ -185,8 +185,8 @@ fn a_state_without_some_none_is_neither_decoded_nor_dropped_for_a_snapshot() {
         }
     }
 
-    fn check<const HOW: u8>() {
-        let cluster = Cluster::founded(&[1]);
+    fn check<const HOW: u8, const SINGLE_THREAD: bool>() {
+        let cluster = Cluster::founded_with(&[1], |options| options.single_thread = SINGLE_THREAD);
         let path = cluster.path(1).with_extension("cache");
         fs::write(&path, "rows").unwrap();
         let group = open::<_, HOW>(&cluster, 1, OwnedFile(path.clone()));
@@ -196,8 +196,10 @@ fn a_state_without_some_none_is_neither_decoded_nor_dropped_for_a_snapshot() {
         group.backup(&mut Vec::new()).unwrap();
         assert_eq!((path.exists(), DECODED.load(Ordering::SeqCst)), (true, 0));
     }
-    check::<DIRECT>();
-    check::<ENCODED_IN_FREEZE>();
+    check::<DIRECT, false>();
+    check::<DIRECT, true>();
+    check::<ENCODED_IN_FREEZE, false>();
+    check::<ENCODED_IN_FREEZE, true>();
 }
 
 #[test]
@@ -226,6 +228,18 @@ fn the_test_kit_compares_an_unreadable_state_and_reports_its_snapshot() {
     for report in [report::<DIRECT>(), report::<FROZEN>()] {
         assert!(report.contains("cannot be read: value.web"), "{report}");
     }
+}
+
+#[test]
+fn a_large_or_deep_state_has_a_snapshot() {
+    #[derive(Clone, Serialize, Deserialize)]
+    enum Nested {
+        End,
+        More(Box<Self>),
+    }
+    let deep = (0..200).fold(Nested::End, |inner, _| Nested::More(Box::new(inner)));
+    assert_eq!(snapshot(deep), Ok(()));
+    assert_eq!(snapshot("x".repeat(5 << 20)), Ok(()));
 }
 
 #[test]
