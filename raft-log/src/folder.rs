@@ -130,6 +130,8 @@ pub(crate) struct Shared {
     /// Held during a sync of the folder. The system may report an error to only one of two
     /// concurrent syncs.
     pub(crate) folder_sync: Mutex<()>,
+    /// Held while a snapshot checks the free space and takes some, so that no two take the same.
+    pub(crate) free_space: Mutex<()>,
     pub(crate) removal: Arc<Removal>,
 }
 

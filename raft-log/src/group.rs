@@ -117,6 +117,8 @@ pub(crate) struct Group {
     /// on. Not persisted.
     pub(crate) members_known_from: Index,
     pub(crate) snapshot: Option<StoredSnapshot>,
+    /// Whether the next snapshot can be small, however large the stored one is. Not persisted.
+    pub(crate) stores_stubs: bool,
     /// The position just before the first entry.
     pub(crate) base: Position,
     /// The index of the last entry, or of `base` if the log is empty.

@@ -91,6 +91,7 @@ pub(crate) fn open(disk: Arc<dyn Disk>, mut options: Options) -> Result<Arc<Shar
         }),
         writer: Mutex::new(writer),
         folder_sync: Mutex::new(()),
+        free_space: Mutex::new(()),
         removal: Arc::new(Removal::new(shared.clone())),
         disk,
         options,

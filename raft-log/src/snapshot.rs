@@ -235,6 +235,7 @@ pub struct SnapshotWriter {
     bytes: u64,
     /// The number of bytes that this file contributes to [`SnapshotFiles::unfinished_bytes`].
     file_bytes: u64,
+    leaves_reserve: bool,
     failure: Option<Box<Error>>,
     is_finished: bool,
 }
@@ -264,6 +265,7 @@ impl SnapshotWriter {
             part: Vec::new(),
             bytes: 0,
             file_bytes: 0,
+            leaves_reserve: false,
             failure: None,
             is_finished: false,
         })
@@ -273,6 +275,13 @@ impl SnapshotWriter {
     #[must_use]
     pub const fn bytes(&self) -> u64 {
         self.bytes
+    }
+
+    /// Sets whether a write fails with [`ErrorKind::Full`] before the disk has less than
+    /// [`reserve_bytes`](crate::Options::reserve_bytes) free.
+    #[doc(hidden)]
+    pub const fn set_leaves_reserve(&mut self, leaves_reserve: bool) {
+        self.leaves_reserve = leaves_reserve;
     }
 
     fn check_failure(&self) -> Result<(), Error> {
@@ -291,8 +300,14 @@ impl SnapshotWriter {
         let mut sectors = vec![0; sector::sectors_for(self.part.len()) as usize * SECTOR];
         sector::encode(&self.part, self.file.number, place, &mut sectors);
         self.part.clear();
-        self.folder.shared.remove_queued_before_write(sectors.len() as u64);
+        let shared = &self.folder.shared;
+        shared.remove_queued_before_write(sectors.len() as u64);
+        let turn = self.leaves_reserve.then(|| lock(&shared.free_space));
+        if self.leaves_reserve {
+            shared.check_reserve(sectors.len() as u64).map_err(Error::into_io)?;
+        }
         self.file.write(place * SECTOR as u64, &sectors)?;
+        drop(turn);
         self.file_bytes += sectors.len() as u64;
         lock(&self.folder.shared.state).snapshot_files.unfinished_bytes += sectors.len() as u64;
         if self.file_bytes % SYNC_BYTES < sectors.len() as u64 {

@@ -101,7 +101,11 @@ impl Shared {
         if !self.options.keeps_snapshot_room {
             return Ok(());
         }
-        let usage = self.usage();
+        let mut usage = self.usage();
+        let state = lock(&self.state);
+        let stores_stubs = |id| state.groups.get(&id).is_some_and(|group| group.stores_stubs);
+        usage.groups.iter_mut().filter(|it| stores_stubs(it.id)).for_each(|it| it.snapshot = 0);
+        drop(state);
         let room = usage.snapshot_room();
         if usage.free_bytes.is_none_or(|free| free >= room + self.options.segment_bytes) {
             return Ok(());
@@ -110,6 +114,23 @@ impl Shared {
             "the log cannot grow, because {room} bytes are kept free for the next snapshot"
         );
         Err(Error::new(ErrorKind::Full).because(reason))
+    }
+
+    /// Fails if a write of `bytes` would leave less than `reserve_bytes` really free. Files that
+    /// wait for their removal are removed first.
+    pub(crate) fn check_reserve(&self, bytes: u64) -> Result<(), Error> {
+        let reserve = self.options.reserve_bytes;
+        let fits = || self.disk.free_bytes().is_none_or(|it| it >= reserve.saturating_add(bytes));
+        if !fits() {
+            self.remove_queued();
+        }
+        if fits() {
+            return Ok(());
+        }
+        Err(Error::new(ErrorKind::Full).because(format!(
+            "a whole snapshot would leave less than {reserve} bytes (`reserve_bytes`) free: make \
+             room for the whole state on this disk"
+        )))
     }
 
     /// Records how much disk space is preallocated for the next batch, and how much is taken by old
@@ -157,6 +178,15 @@ impl Folder {
 }
 
 impl GroupStorage {
+    /// Sets whether the group can replace its snapshot with a small one at any time. If so, the log
+    /// may grow even if a second snapshot of the stored size would not fit.
+    #[doc(hidden)]
+    pub fn set_stores_stubs(&self, stores_stubs: bool) {
+        if let Ok(group) = lock(&self.folder().shared.state).group(self.id()) {
+            group.stores_stubs = stores_stubs;
+        }
+    }
+
     /// Removes the file of a completely written snapshot, unless the snapshot has been stored in
     /// the log.
     #[doc(hidden)]

@@ -76,8 +76,8 @@ impl Group {
         let barrier = OperationKind::Read { reader: Reader::Index, min_index: self.min_index };
         self.then(barrier, callback, |group, callback| {
             let group = group.with_timeout(SAVE_TIMEOUT);
-            group.then(OperationKind::Snapshot, callback, |group, callback| {
-                let slot = BackupSlot::default();
+            let slot = BackupSlot::default();
+            group.then(OperationKind::SnapshotFor(slot.clone()), callback, |group, callback| {
                 let open = OperationKind::OpenSnapshot(slot.clone());
                 group.then(open, callback, move |_, callback| callback(slot.take()));
             });

@@ -211,6 +211,8 @@ pub enum OperationKind {
     Cancel(u64),
     /// End the call with this number, of whatever kind, unless its command is already proposed.
     Withdraw(u64),
+    /// As `Snapshot`, and let no stub replace that snapshot while the slot exists and is empty.
+    SnapshotFor(BackupSlot),
     /// Open the stored snapshot, as the last step of a backup.
     OpenSnapshot(BackupSlot),
     /// Verify the stored snapshot, because a backup could not read it.

@@ -38,6 +38,8 @@ pub(crate) enum Failure {
         state: Index,
         log: Index,
     },
+    /// The stored snapshot is a stub, and the database lacks the state that it stands for.
+    StateLost,
     /// The data folder belongs to another host.
     WrongHost {
         owner: HostId,
@@ -119,6 +121,12 @@ impl fmt::Display for Failure {
                  this database. If that folder is lost, the database may be the only copy of your \
                  data: move both aside and add the host again only while each of its groups is \
                  ready on other members"
+            ),
+            Self::StateLost => f.write_str(
+                "the state machine's database is empty or too old, and the folder has no copy of \
+                 the state, because it was used with `snapshots_on_demand`. Check the database's \
+                 path and volume. If the database is lost, this host counts as lost: follow \
+                 \"Replace a lost disk\" in host-members.md",
             ),
             Self::WrongHost { owner, opener } => write!(
                 f,

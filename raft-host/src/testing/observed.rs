@@ -423,6 +423,10 @@ impl StateMachine for Observed {
         self.subject.machine().may_prune_timers()
     }
 
+    fn may_be_durable(&self) -> bool {
+        self.subject.machine().may_be_durable()
+    }
+
     /// Not forwarded: `apply_many` passes on one command at a time, so each ends a proposal.
     fn note_end_of_proposal(&mut self, _index: u64) {}
 

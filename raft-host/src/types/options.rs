@@ -89,6 +89,11 @@ pub struct Options {
     pub snapshot_entries: u64,
     /// The rate limit for sending a snapshot. Default 256 MiB per second.
     pub snapshot_bytes_per_second: u64,
+    /// Whether the state of a durable state machine is written as a snapshot only for a member that
+    /// needs one, for a backup, and for [`snapshot`](crate::Group::snapshot). The log is then
+    /// compacted after `persist` alone, so **the folder cannot rebuild a lost database**. Releases
+    /// up to 0.1.8 refuse a database that was used with this option. Default off.
+    pub snapshots_on_demand: bool,
     /// The memory limit for the pending calls of each group. Further calls are not accepted.
     /// Default 64 MiB.
     pub max_waiting_bytes: usize,
@@ -163,6 +168,7 @@ impl Options {
             snapshot_bytes: 64 << 20,
             snapshot_entries: 1_000_000,
             snapshot_bytes_per_second: 256 << 20,
+            snapshots_on_demand: false,
             max_waiting_bytes: 64 << 20,
             balance_leaders: false,
             preferred_leaders: Vec::new(),

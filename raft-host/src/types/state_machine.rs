@@ -211,6 +211,13 @@ pub trait StateMachine: Send {
         false
     }
 
+    /// For language bindings: `false` if the program lacks `persist` or `persisted`. The host sees
+    /// only the binding's methods, and must never take such a program's database for its state.
+    #[doc(hidden)]
+    fn may_be_durable(&self) -> bool {
+        true
+    }
+
     /// Called in place of `on_version` if `restore` follows, so the state need not be converted.
     #[doc(hidden)]
     fn on_version_before_restore(&mut self, version: u32) -> io::Result<()> {

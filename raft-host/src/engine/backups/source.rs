@@ -1,7 +1,7 @@
 //! The stored snapshot of a group, opened to be written as a backup.
 
 use std::io::{self, Write};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Weak};
 
 use raftcore::Storage;
 use raftcore_log::{GroupStorage, SnapshotReader};
@@ -10,6 +10,7 @@ use super::read_state;
 use crate::engine::failure::Failure;
 use crate::engine::formats::backup::{self, CopyError, Header};
 use crate::engine::ids::GroupId;
+use crate::engine::state::prefix::Contents;
 use crate::types::error::Error;
 use crate::types::lock;
 
@@ -36,13 +37,22 @@ impl Source {
             let header = Header { group, position, term, time, bytes: snapshot.bytes() };
             Ok(Some(Self { header, snapshot }))
         };
-        open().map_err(unreadable)?.ok_or_else(|| {
+        let mut source = open().map_err(unreadable)?.ok_or_else(|| {
             let reason = format!(
                 "this host has no snapshot of group {group}: take the backup on a running member \
                  that has the group's state"
             );
             Error::not_accepted(reason)
-        })
+        })?;
+        // An unreadable snapshot is reported when it is copied.
+        if Contents::of(&mut source.snapshot).is_ok_and(|it| it == Contents::Stub) {
+            return Err(Error::not_accepted(format!(
+                "the last snapshot of group {group} is a stub of `snapshots_on_demand`, so only \
+                 the database has the state: start the host with its database, and take a local \
+                 backup, which needs no quorum"
+            )));
+        }
+        Ok(source)
     }
 
     /// Sets the backup's time to that of the snapshot's last command, and returns that time.
@@ -95,7 +105,20 @@ fn unwritable(error: &io::Error) -> Error {
 #[derive(Clone, Debug, Default)]
 pub struct BackupSlot(Arc<Mutex<Option<Source>>>);
 
+/// Tells whether a backup still waits to open its snapshot.
+pub(crate) struct PendingBackup(Weak<Mutex<Option<Source>>>);
+
+impl PendingBackup {
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.0.upgrade().is_some_and(|slot| lock(&slot).is_none())
+    }
+}
+
 impl BackupSlot {
+    pub(crate) fn pending(&self) -> PendingBackup {
+        PendingBackup(Arc::downgrade(&self.0))
+    }
+
     pub(crate) fn put(&self, source: Source) {
         *lock(&self.0) = Some(source);
     }

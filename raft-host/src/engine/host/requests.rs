@@ -147,6 +147,7 @@ impl Engine {
                 self.wait(call, Until::OthersHave(wanted))
             }
             OperationKind::Snapshot => self.wait(call, Until::Saved(indexes().1)),
+            OperationKind::SnapshotFor(slot) => self.snapshot_for(call, indexes().1, &slot),
             OperationKind::Upgrade => self.inquire(call, Purpose::Upgrade),
             OperationKind::CheckUpgrade => self.inquire(call, Purpose::CheckUpgrade),
             OperationKind::Verify => self.inquire(call, Purpose::Verify),
@@ -178,6 +179,14 @@ impl Engine {
             self.context.warn(call.group, reason);
         }
         self.pass_on(call, |group, context| group.resign(term, context))
+    }
+
+    fn snapshot_for(&mut self, call: Call, index: Index, slot: &BackupSlot) -> Result<(), Error> {
+        self.with_running(call.group, |group, _| {
+            group.keep_for_backup(index, slot.pending());
+            Ok(())
+        });
+        self.wait(call, Until::Saved(index))
     }
 
     fn open_snapshot(&mut self, call: Call, slot: &BackupSlot) -> Result<(), Error> {

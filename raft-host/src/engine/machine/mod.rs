@@ -35,6 +35,8 @@ pub(crate) struct Machine {
     pub(crate) stored_mark: Option<Box<Result<Vec<u8>, Failure>>>,
     /// Whether `persisted` is the trait's default. `None` after the first `persist`.
     lacks_persisted: Option<bool>,
+    /// Whether the state machine has `persisted`, so that a start can continue from its database.
+    pub(crate) may_be_durable: bool,
     /// A warning about the state machine that has not been reported yet.
     pub(crate) warning: Option<&'static str>,
 }
@@ -161,6 +163,7 @@ impl Machine {
             deadline: None,
             stored_mark: None,
             lacks_persisted: None,
+            may_be_durable: false,
             warning: None,
         }
     }
@@ -215,6 +218,7 @@ impl Machine {
                 RAN_DEFAULT.set(false);
                 let mark = guarded(|| self.program.persisted()).and_then(|mark| Ok(mark?));
                 self.lacks_persisted = Some(RAN_DEFAULT.get());
+                self.may_be_durable = !RAN_DEFAULT.get() && self.program.may_be_durable();
                 self.stored_mark = mark.transpose().map(Box::new);
                 Output::Recalled
             }

@@ -6,12 +6,26 @@ use raftcore_log::SnapshotReader;
 
 use crate::engine::failure::Failure;
 use crate::engine::ids::{FolderId, GroupId, MemberId};
-pub(crate) use crate::engine::state::prefix::encode;
-use crate::engine::state::{State, prefix};
+use crate::engine::state::State;
+use crate::engine::state::prefix::{self, Contents, STUB_START};
 use crate::types::codec::{Put, Take};
+
+/// Precedes the state in a mark whose folder may have a stub. It is no format version, so releases
+/// up to 0.1.8 refuse the mark. They would send the stub to other members.
+const STUB_FLAG: u8 = 0;
+
+pub(crate) fn encode(state: &State, contents: Contents) -> Vec<u8> {
+    match contents {
+        Contents::Whole => prefix::encode(state),
+        Contents::Stub => [&STUB_START[..], &prefix::encode(state)].concat(),
+    }
+}
 
 /// Reads the header of a snapshot, and leaves the reader at the start of the application state.
 pub(crate) fn read(reader: &mut SnapshotReader) -> Result<State, Failure> {
+    if Contents::of(reader)? == Contents::Stub {
+        reader.seek_to(STUB_START.len() as u64);
+    }
     prefix::read(reader)?.ok_or(Failure::UnknownFormat)
 }
 
@@ -35,6 +49,7 @@ pub(crate) struct Mark {
     pub(crate) state: State,
     /// The group id. Version 1 of the host's data format did not store it.
     pub(crate) group: Option<GroupId>,
+    pub(crate) may_have_stub: bool,
 }
 
 impl Mark {
@@ -46,11 +61,13 @@ impl Mark {
         state: &State,
         log_bytes: u64,
         group: GroupId,
+        may_have_stub: bool,
     ) -> Vec<u8> {
         let mut mark = Vec::new();
         for number in [owner.0, owner.1.0, position.term.0, position.index.0] {
             mark.put_u64(number);
         }
+        mark.extend(may_have_stub.then_some(STUB_FLAG));
         state.encode(&mut mark);
         mark.put_u64(log_bytes);
         mark.put_u64(group.0);
@@ -61,9 +78,11 @@ impl Mark {
         let mut from = Take(mark);
         let owner = Owner(from.u64()?, MemberId(from.u64()?));
         let position = Position { term: Term(from.u64()?), index: Index(from.u64()?) };
+        let may_have_stub = from.0.first() == Some(&STUB_FLAG);
+        from.0 = &from.0[may_have_stub.into()..];
         let state = State::decode(&mut from)?;
         let _log_bytes = from.u64();
         let group = from.u64().map(GroupId);
-        Some(Self { owner, position, state, group })
+        Some(Self { owner, position, state, group, may_have_stub })
     }
 }

@@ -7,6 +7,7 @@ use raftcore::{Index, PeerStatus, Status};
 
 use super::stagger::Stagger;
 use crate::engine::ids::MemberId;
+use crate::engine::state::prefix::Contents;
 use crate::types::options::Options;
 
 /// The log's overhead per entry, in bytes.
@@ -32,6 +33,13 @@ pub(crate) struct Schedule {
     /// size of that snapshot.
     last: Index,
     last_bytes: u64,
+    /// What the stored snapshot holds, and what the latest one that was begun holds.
+    pub(crate) stored: Contents,
+    pub(crate) saving: Contents,
+    /// Whether periodic snapshots are stubs. `running::on_demand` then decides which kind is due.
+    pub(crate) stores_stubs: bool,
+    /// Whether a crash now could leave a stub as the stored snapshot.
+    pub(crate) may_leave_stub: bool,
     /// `last_command` is the index of the last command in the stored snapshot, if known.
     /// `saving_command` is the index of the last command in the snapshot being written.
     pub(crate) last_command: Option<u64>,
@@ -39,6 +47,8 @@ pub(crate) struct Schedule {
     /// The entries and bytes applied since the last snapshot started.
     entries: u64,
     bytes: u64,
+    /// `entries`, `bytes` and `is_wanted` as they were when the last snapshot started.
+    before_saving: (u64, u64, bool),
     pub(crate) stagger: Stagger,
     is_saving: bool,
     /// Whether a newer snapshot was requested.
@@ -83,6 +93,7 @@ impl Schedule {
     ) {
         self.last = last;
         self.last_bytes = last_bytes;
+        self.stored = Contents::Whole;
         self.entries = entries;
         self.bytes = bytes + entries * ENTRY_BYTES;
         self.condition = Condition::Trusted;
@@ -107,10 +118,19 @@ impl Schedule {
         self.is_wanted
     }
 
-    /// Whether the stored snapshot includes this entry, and is neither being verified nor
-    /// unreadable.
+    /// Whether the stored snapshot is whole, includes this entry, and has not proved unreadable.
+    pub(crate) fn has_whole(&self, index: Index) -> bool {
+        index <= self.last && self.stored == Contents::Whole && !self.is_unreadable()
+    }
+
+    /// As `has_whole`, but not while the snapshot is being verified.
     pub(crate) fn has_intact(&self, index: Index) -> bool {
-        index <= self.last && self.condition == Condition::Trusted
+        self.has_whole(index) && self.condition == Condition::Trusted
+    }
+
+    /// Whether a snapshot with the same index could be better than the stored one.
+    pub(crate) fn is_replaceable(&self) -> bool {
+        self.is_unreadable() || self.stored == Contents::Stub
     }
 
     pub(crate) fn is_unreadable(&self) -> bool {
@@ -172,10 +192,18 @@ impl Schedule {
     }
 
     pub(crate) fn is_due(&self, options: &Options, now: Duration) -> bool {
-        let is_due = self.bytes >= self.stagger.bytes(self.interval_bytes(options), self.last)
-            || self.entries >= self.stagger.entries(options.snapshot_entries, self.last)
-            || self.is_wanted;
-        is_due && self.has_news() && !self.is_saving && now >= self.retry_after
+        let mut bytes = self.interval_bytes(options);
+        let mut entries = options.snapshot_entries;
+        if !self.stores_stubs {
+            bytes = self.stagger.bytes(bytes, self.last);
+            entries = self.stagger.entries(entries, self.last);
+        }
+        let is_due = self.bytes >= bytes || self.entries >= entries || self.is_wanted;
+        is_due && self.has_news() && self.may_begin(now)
+    }
+
+    pub(crate) fn may_begin(&self, now: Duration) -> bool {
+        !self.is_saving && now >= self.retry_after
     }
 
     /// Whether a snapshot was requested, and can be taken without waiting for another entry to be
@@ -185,9 +213,10 @@ impl Schedule {
     }
 
     /// Whether a new snapshot would be useful: entries were applied since the stored snapshot, or
-    /// the stored snapshot is unreadable.
-    fn has_news(&self) -> bool {
-        self.entries > 0 || self.is_unreadable()
+    /// the stored snapshot is unreadable, or it is a stub and the next one will be whole.
+    pub(crate) fn has_news(&self) -> bool {
+        let has_former_stub = self.stored == Contents::Stub && !self.stores_stubs;
+        self.entries > 0 || self.is_unreadable() || has_former_stub
     }
 
     /// Records that the writing of a snapshot has begun. `command` is the index of the last command
@@ -195,6 +224,7 @@ impl Schedule {
     pub(crate) const fn on_begun(&mut self, command: u64, is_frozen: bool) {
         self.stagger.has_frozen = is_frozen;
         self.saving_command = command;
+        self.before_saving = (self.entries, self.bytes, self.is_wanted);
         self.is_saving = true;
         self.is_wanted = false;
         self.entries = 0;
@@ -206,6 +236,15 @@ impl Schedule {
         self.is_wanted = true;
         self.retry_after = retry_after;
         self.entries += 1;
+    }
+
+    /// Continues as if the last snapshot had never been begun.
+    pub(crate) const fn on_given_up(&mut self) {
+        let (entries, bytes, was_wanted) = self.before_saving;
+        self.is_saving = false;
+        self.is_wanted |= was_wanted;
+        self.entries += entries;
+        self.bytes += bytes;
     }
 
     /// Called when a snapshot from the leader has superseded the one being written.
@@ -226,6 +265,7 @@ impl Schedule {
         let before = std::mem::replace(&mut self.last, index);
         self.is_saving = false;
         self.last_bytes = bytes;
+        self.stored = self.saving;
         self.condition = Condition::Trusted;
         self.last_command = Some(self.saving_command);
         self.held.retain_mut(|hold| {

@@ -145,6 +145,10 @@ impl Space {
         self.is_survey_due |= self.is_tight();
     }
 
+    pub(crate) const fn request_survey(&mut self) {
+        self.is_survey_due = true;
+    }
+
     pub(crate) const fn is_tight(&self) -> bool {
         self.is_short || self.limits.free < self.limits.ample
     }

@@ -12,7 +12,9 @@ use crate::engine::ids::{Endpoint, MemberId, Route};
 use crate::engine::rules::replies::Confirmation;
 use crate::engine::rules::skips::CURE;
 use crate::engine::rules::waits::{Facts, Until, Wait};
+use crate::engine::snapshots::schedule::Schedule;
 use crate::engine::state::members::Member;
+use crate::engine::state::prefix::Contents;
 use crate::types::error::{Error, ErrorKind};
 
 impl Running {
@@ -25,7 +27,11 @@ impl Running {
             return Err(Error::not_accepted(reason));
         }
         match wait.until {
-            Until::Saved(index) if index > self.snapshots.last() => self.snapshots.request(),
+            Until::Saved(index)
+                if index > self.snapshots.last() || self.snapshots.stored == Contents::Stub =>
+            {
+                self.request_whole(Schedule::request);
+            }
             Until::Saved(_) => {
                 self.check_snapshot(context);
                 // A stored snapshot already covers the index. But if that snapshot was taken

@@ -49,6 +49,8 @@ pub(super) struct Leadership {
     /// it has been first.
     removal: Option<(MemberId, Duration)>,
     pub(super) invitations: Invitations,
+    /// The members for which the node has requested a snapshot, until their transfer begins.
+    pub(super) awaiting_snapshot: Vec<MemberId>,
     pub(super) hand_over: HandOver,
     /// The cached time on which a majority of the voters' clocks agree. It is stored as an offset
     /// from this host's monotonic clock.

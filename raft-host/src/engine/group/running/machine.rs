@@ -15,6 +15,7 @@ use crate::engine::jobs::Work;
 use crate::engine::machine::apply::Application;
 use crate::engine::machine::{Machine, Output, Task, Versions};
 use crate::engine::rules::waits::Until;
+use crate::engine::state::prefix::Contents;
 
 /// The least time between two calls of `persist` that the state machine has requested.
 const REQUESTED_PERSIST_PAUSE: Duration = Duration::from_secs(1);
@@ -32,6 +33,8 @@ pub(super) struct MachineWork {
     /// The time of the latest `persist` that the state machine has requested. It may be in the
     /// future.
     requested_persist: Option<Duration>,
+    /// Whether a stub follows the running call of `persist`.
+    persists_for_stub: bool,
     /// Whether `persist` has reported that the state machine is not durable.
     is_volatile: bool,
     /// Whether the group is being closed. If so, the state machine gets one last `persist` call,
@@ -134,8 +137,10 @@ impl Running {
         if let Some(order) = self.digests.start() {
             return Some(Task::Digest { mark: self.mark(context), order });
         }
-        if self.begin_save(context) {
-            return Some(Task::Persist { mark: self.mark(context), freezes: true });
+        if let Some(contents) = self.begin_save(context) {
+            self.work.persists_for_stub = contents == Contents::Stub;
+            let freezes = contents == Contents::Whole;
+            return Some(Task::Persist { mark: self.mark(context), freezes });
         }
         if !(self.work.has_read_last && self.may_apply())
             && let Some(batch) = self.calls.reads.next_batch()
@@ -204,10 +209,15 @@ impl Running {
                     self.work.on_persist_request(context.now());
                 }
             }
-            Output::Persisted { is_durable } => self.on_persisted(is_durable)?,
+            Output::Persisted { is_durable } => {
+                self.on_persisted(is_durable)?;
+                if std::mem::take(&mut self.work.persists_for_stub) {
+                    self.save_stub(context);
+                }
+            }
             Output::Frozen { is_durable, copy } => {
                 self.on_persisted(is_durable)?;
-                self.save(copy, context);
+                self.save(Contents::Whole, copy, context);
             }
             Output::Digested { is_durable, digest } => {
                 is_durable.map_or(Ok(()), |is_durable| self.on_persisted(is_durable))?;
@@ -231,6 +241,12 @@ impl Running {
     fn on_persisted(&mut self, is_durable: bool) -> Result<(), Failure> {
         self.work.persist_at = None;
         self.work.is_volatile = !is_durable;
+        if !is_durable && self.snapshots.stores_stubs {
+            self.set_stores_stubs(false);
+            if self.calls.waits.any(|until| matches!(until, Until::Saved(_))) {
+                self.snapshots.request();
+            }
+        }
         // Store the Raft configuration, so that a restart need not search the log for it. Skip this
         // if a newer configuration is already stored.
         let index = self.applied_index();

@@ -21,6 +21,7 @@
 //! | `failover` | replacing a leader whose process has ended |
 //! | `rejoin` | taking a new Raft node id after being removed and added again while unreachable |
 //! | `snapshots` | saving, restoring and sending the state |
+//! | `on_demand` | choosing between a stub and a whole snapshot |
 //! | `damage` | checking the stored snapshot, and replacing an unreadable one |
 //! | `health` | a member's own health, and the leader's view of all members |
 //! | `backlog` | the bound for entries that wait for the state machine |
@@ -43,6 +44,7 @@ mod invariants;
 mod lead;
 mod log;
 mod machine;
+mod on_demand;
 mod paging;
 mod propose;
 mod ready;
@@ -89,6 +91,7 @@ use health::OwnHealth;
 use lead::Leadership;
 use log::NodeLog;
 use machine::MachineWork;
+use on_demand::OnDemand;
 use paging::Paging;
 use ready::Replication;
 use report::Reported;
@@ -120,6 +123,7 @@ pub(crate) struct Running {
     paging: Paging,
     pub(super) calls: Calls,
     pub(crate) snapshots: Schedule,
+    on_demand: OnDemand,
     timers: Timers,
     deadline_timer: DeadlineTimer,
     rest: Rest,

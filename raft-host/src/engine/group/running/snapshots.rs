@@ -16,7 +16,9 @@ use crate::engine::machine::{Save, Saved, Task};
 use crate::engine::rules::waits::Until;
 use crate::engine::snapshots::header::{self, Mark, Owner};
 use crate::engine::snapshots::outgoing::{Order, Stream};
+use crate::engine::snapshots::schedule::Schedule;
 use crate::engine::state::applied::{Applied, configuration_of};
+use crate::engine::state::prefix::Contents;
 use crate::types::error::Error;
 use crate::types::event::Event;
 use crate::types::state_machine::Frozen;
@@ -38,7 +40,13 @@ impl Running {
     pub(super) fn mark(&self, context: &Context) -> Vec<u8> {
         let owner = Owner::new(context.disk.id(), self.own);
         let Applied { position, state, .. } = &self.applied;
-        Mark::encode(owner, *position, state, self.snapshots.log_bytes(), self.tag.group)
+        let log_bytes = self.snapshots.log_bytes();
+        Mark::encode(owner, *position, state, log_bytes, self.tag.group, self.uses_stubs())
+    }
+
+    /// Whether the folder may have a stub, now or later.
+    const fn uses_stubs(&self) -> bool {
+        self.snapshots.stores_stubs || self.snapshots.may_leave_stub
     }
 
     /// Starts the job that restores the state machine from a snapshot.
@@ -49,6 +57,9 @@ impl Running {
         context: &mut Context,
     ) -> Result<(), Failure> {
         let mut reader = opened?;
+        if Contents::of(&mut reader)? == Contents::Stub {
+            return Err(Failure::StateLost);
+        }
         let bytes = SnapshotReader::bytes(&reader);
         self.snapshots.on_loaded(snapshot.index(), bytes, 0, 0);
         self.applied.state = header::read(&mut reader)?;
@@ -113,30 +124,42 @@ impl Running {
     }
 
     /// Whether the log has grown enough since the last snapshot, or a snapshot was requested.
-    fn is_save_due(&self, context: &Context) -> bool {
+    pub(super) fn is_save_due(&self, context: &Context) -> bool {
         self.snapshots.is_due(&context.settings.options, context.now())
             && (self.snapshots.is_wanted() || !self.awaits_first_version())
             && !self.replication.has_new_snapshot
     }
 
-    /// Returns whether the group starts a snapshot now. The snapshot must be due, the disk must
-    /// have room, and the group must not have to wait for other groups' snapshots.
-    pub(super) fn begin_save(&mut self, context: &mut Context) -> bool {
-        if !self.is_save_due(context) || self.is_within_batch() || self.awaits_later_entry() {
-            return false;
+    /// Requests a whole snapshot for a call or a member. A group that stores stubs needs no
+    /// request: it looks at who waits, so that it writes none for somebody who has left.
+    pub(super) fn request_whole(&mut self, request: fn(&mut Schedule)) {
+        if !self.snapshots.stores_stubs {
+            request(&mut self.snapshots);
         }
-        let bytes = self.snapshots.expected_bytes();
-        if !context.disk.space.may_claim(bytes) {
+    }
+
+    /// Returns the snapshot that the group starts now, if any. The snapshot must be due, the disk
+    /// must have room, and the group must not have to wait for other groups' snapshots.
+    pub(super) fn begin_save(&mut self, context: &mut Context) -> Option<Contents> {
+        let contents = match self.snapshots.stores_stubs {
+            true => self.due_on_demand(context)?,
+            false => self.is_save_due(context).then_some(Contents::Whole)?,
+        };
+        if self.is_within_batch() || self.awaits_later_entry() {
+            return None;
+        }
+        let bytes = if contents == Contents::Stub { 0 } else { self.snapshots.expected_bytes() };
+        if contents == Contents::Whole && !context.disk.space.may_claim(bytes) {
             // The disk has no room for the snapshot. Leave the request pending, so that each tick
             // retries it.
-            self.snapshots.request();
-            return false;
+            self.request_whole(Schedule::request);
+            return None;
         }
         let begins = context.saves.begin(self.tag.group);
         if begins {
             context.disk.space.claim(bytes);
         }
-        begins
+        begins.then_some(contents)
     }
 
     /// On the leader: the index after which the log must be retained for a member that is catching
@@ -147,13 +170,16 @@ impl Running {
 
     /// Starts the background job that writes a snapshot: from a point-in-time copy of the state if
     /// there is one, or else from the state machine.
-    pub(super) fn save(&mut self, copy: Option<Frozen>, context: &mut Context) {
+    pub(super) fn save(&mut self, contents: Contents, copy: Option<Frozen>, context: &mut Context) {
+        self.snapshots.saving = contents;
         self.snapshots.on_begun(self.applied.state.commands, copy.is_some());
         let save = Box::new(Save {
             storage: self.storage.clone(),
             position: self.applied.position,
             conf_state: self.applied.configuration.to_conf_state(),
-            header: header::encode(&self.applied.state),
+            header: header::encode(&self.applied.state, contents),
+            // The disk has no room kept for a state that is stored as a stub.
+            leaves_reserve: contents == Contents::Whole && self.uses_stubs(),
         });
         match copy {
             Some(copy) => context.out.run(Work::SaveCopy { save, copy }),
@@ -166,11 +192,21 @@ impl Running {
         context.saves.end(self.tag.group);
         let group = self.tag.group;
         let stored = self.storage.snapshot()?.index();
-        let replaces = self.snapshots.is_unreadable() && stored == self.snapshots.last();
+        let replaces = self.snapshots.is_replaceable() && stored == self.snapshots.last();
         let is_needless = |index| index < stored || index == stored && !replaces;
         if saved.as_ref().is_ok_and(|(snapshot, _)| is_needless(snapshot.index())) {
             self.snapshots.on_overtaken();
             return Ok(());
+        }
+        let is_stub = self.snapshots.saving == Contents::Stub;
+        if is_stub && self.is_stored_awaited(context) {
+            self.snapshots.on_given_up();
+            return Ok(());
+        }
+        let is_on_demand = !is_stub && self.snapshots.stores_stubs;
+        if is_on_demand {
+            self.pause_for_members(context);
+            context.disk.space.request_survey();
         }
         let stored = saved.and_then(|(snapshot, bytes)| {
             self.storage.replace_snapshot(&snapshot)?;
@@ -182,13 +218,19 @@ impl Running {
                 let last_dropped = self.snapshots.on_stored(index, bytes, &peers);
                 // Ignore a compaction error: there may be nothing to compact.
                 let _ = self.storage.compact(last_dropped);
-                let what = format!("made, {bytes} bytes");
+                let verb = if is_stub { "made as a stub" } else { "made" };
+                let what = format!("{verb}, {bytes} bytes");
                 context.out.event(Event::Snapshot { group: group.0, index: index.0, what });
                 // Request a sync of the log, because the previous snapshot is deleted only by a
                 // sync. Calls that wait for the new snapshot complete only after that sync.
                 context.disk.request_sync();
                 context.disk.space.on_freed();
                 self.health.lacks_room_until = Duration::ZERO;
+            }
+            // The log needs only stubs, so this member is as healthy as before.
+            Err(failure) if is_on_demand => {
+                self.snapshots.on_given_up();
+                self.report_no_snapshot(&failure, context);
             }
             Err(failure) => {
                 let retry = context.now() + retry_pause(context);
@@ -199,15 +241,19 @@ impl Running {
                 if failure.is_disk_full() && !context.disk.is_space_short {
                     self.health.lacks_room_until = retry + context.election_timeout();
                 }
-                let reason = format!("no snapshot was made: {failure}");
-                let error = Error::not_accepted(&*reason);
-                self.calls.waits.finish(&mut context.out, |wait| {
-                    matches!(wait.until, Until::Saved(_)).then(|| Err(error.clone()))
-                });
-                context.warn(group, reason);
+                self.report_no_snapshot(&failure, context);
             }
         }
         Ok(())
+    }
+
+    fn report_no_snapshot(&mut self, failure: &Failure, context: &mut Context) {
+        let reason = format!("no snapshot was made: {failure}");
+        let error = Error::not_accepted(&*reason);
+        self.calls.waits.finish(&mut context.out, |wait| {
+            matches!(wait.until, Until::Saved(_)).then(|| Err(error.clone()))
+        });
+        self.warn(context, reason);
     }
 
     /// Queues a snapshot transfer that the node has requested.
@@ -217,6 +263,7 @@ impl Running {
         member: NodeId,
         context: &mut Context,
     ) -> Result<(), Failure> {
+        self.set_awaits_snapshot(member.into(), route.is_some());
         let Some(route) = route else {
             return self.report_snapshot(member, SnapshotStatus::Failed);
         };
@@ -246,14 +293,16 @@ impl Running {
         let route = self.route_to(to.into());
         let snapshot = &*snapshot;
         let route = route.filter(|_| self.skips.is_agreed_with(to.into()));
-        if !configuration_of(&snapshot.conf_state)?.contains(message.to) {
-            // The stored snapshot's configuration does not include the new member, so the member
-            // would reject it. Request a newer snapshot. One that is being written may include the
-            // member. If it does not, the node asks again after the next heartbeat.
-            self.snapshots.request_unless_saving();
+        let is_stub = self.snapshots.stored == Contents::Stub;
+        if is_stub || !configuration_of(&snapshot.conf_state)?.contains(message.to) {
+            // The stored snapshot lacks the state. Or its configuration does not include the new
+            // member, so the member would reject it. Request a newer snapshot. One that is being
+            // written may do. If it does not, the node asks again after the next heartbeat.
+            self.request_whole(Schedule::request_unless_saving);
         } else if let Some(route) = route.filter(|_| !self.snapshots.is_unreadable()) {
             match self.storage.open_snapshot(snapshot) {
                 Ok(reader) => {
+                    self.set_awaits_snapshot(to.into(), false);
                     self.snapshots.hold(message.to.into(), snapshot.index());
                     let stream = Stream::new(route, self.tag, message, snapshot, reader);
                     context.snapshots.start(
@@ -278,6 +327,9 @@ impl Running {
         member: NodeId,
         status: SnapshotStatus,
     ) -> Result<(), Failure> {
+        if status == SnapshotStatus::Finished {
+            self.on_transfer_finished();
+        }
         Ok(self.node.report_snapshot(member, status)?)
     }
 }

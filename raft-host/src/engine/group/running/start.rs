@@ -23,6 +23,7 @@ use crate::engine::peers::directory::Listing;
 use crate::engine::rules::replies::Replies;
 use crate::engine::rules::skips::Skips;
 use crate::engine::snapshots::header::{Mark, Owner};
+use crate::engine::state::prefix::Contents;
 
 /// After a restart, a member sends and receives no Raft messages for up to this many election
 /// timeouts. That gives the other hosts time to check that its data folder is not an outdated copy.
@@ -134,6 +135,7 @@ impl Running {
             paging: Default::default(),
             calls: Calls::new(Origin(context.random())),
             snapshots: Default::default(),
+            on_demand: Default::default(),
             timers: Timers { muted_until, ..Timers::default() },
             deadline_timer: Default::default(),
             rest: Default::default(),
@@ -147,6 +149,8 @@ impl Running {
             digests: Default::default(),
             is_closing: false,
         });
+        let may_be_durable = running.machine.as_ref().is_some_and(|it| it.may_be_durable);
+        running.set_stores_stubs(context.settings.options.snapshots_on_demand && may_be_durable);
         let loaded = match mark {
             Some(mark) => running.continue_from(mark, &snapshot, context),
             None if snapshot.is_empty() => Ok(()),
@@ -164,20 +168,24 @@ impl Running {
         snapshot: &Snapshot,
         context: &mut Context,
     ) -> Result<(), Failure> {
-        let Mark { owner, position, state, .. } = mark;
+        let Mark { owner, position, state, may_have_stub, .. } = mark;
         self.work.has_former_mark = owner != Owner::new(context.disk.id(), self.own);
         let configuration: Membership = configuration_at(&self.storage, snapshot, position.index)?;
         let entries = position.index.since(snapshot.index());
         // Ignore a failure to open the snapshot: it does not matter until a member needs the
         // snapshot.
-        let last_bytes = self
-            .storage
-            .open_snapshot(snapshot)
-            .map_or(0, |reader| raftcore_log::SnapshotReader::bytes(&reader));
+        let reader = self.storage.open_snapshot(snapshot).ok();
+        let last_bytes = reader.as_ref().map_or(0, raftcore_log::SnapshotReader::bytes);
         // The log is measured, because the count in the mark starts at zero when a snapshot begins,
         // even one that is never stored. The replay counts the entries after the mark.
         let log_bytes = self.storage.entry_bytes(snapshot.index(), position.index)?;
         self.snapshots.on_loaded(snapshot.index(), last_bytes, entries, log_bytes);
+        // A snapshot that cannot be read now must not be sent later if it may be a stub.
+        let is_doubtful = may_have_stub && !snapshot.is_empty();
+        let assumed = if is_doubtful { Contents::Stub } else { Contents::Whole };
+        self.snapshots.stored =
+            reader.and_then(|mut it| Contents::of(&mut it).ok()).unwrap_or(assumed);
+        self.snapshots.may_leave_stub = self.snapshots.stored == Contents::Stub;
         self.set_deadline(self.machine.as_ref().and_then(|machine| machine.deadline));
         self.clock.observe(state.time, context.now());
         self.applied.position = position;

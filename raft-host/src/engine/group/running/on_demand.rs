@@ -1,0 +1,132 @@
+//! Chooses between a stub and a whole snapshot, on a host with `snapshots_on_demand`.
+//!
+//! A *stub* is a snapshot that has only the host's header. It stands for the state that the state
+//! machine has just persisted in its database, and lets the log be compacted. A *whole* snapshot
+//! has the state too, and is written only while a member or a call waits for one.
+
+use std::time::Duration;
+
+use raftcore::{Index, Storage};
+
+use super::Running;
+use super::snapshots::retry_pause;
+use crate::engine::backups::source::PendingBackup;
+use crate::engine::context::Context;
+use crate::engine::ids::MemberId;
+use crate::engine::rules::waits::Until;
+use crate::engine::state::applied::configuration_of;
+use crate::engine::state::prefix::Contents;
+
+/// How often the pause between two whole snapshots for members can double.
+const MAX_DOUBLINGS: u32 = 6;
+
+#[derive(Default)]
+pub(super) struct OnDemand {
+    /// The backups that have not opened a snapshot yet, each with the entry that it must cover.
+    backups: Vec<(Index, PendingBackup)>,
+    /// How many whole snapshots were attempted for members since a transfer last succeeded.
+    attempts: u32,
+    /// The earliest time for the next of those attempts.
+    retry_after: Duration,
+}
+
+impl Running {
+    pub(super) fn set_stores_stubs(&mut self, stores_stubs: bool) {
+        self.snapshots.stores_stubs = stores_stubs;
+        self.storage.set_stores_stubs(stores_stubs);
+    }
+
+    /// Called after the `persist` for a stub. If that has stored nothing, a whole snapshot follows.
+    pub(super) fn save_stub(&mut self, context: &mut Context) {
+        if self.snapshots.stores_stubs {
+            self.save(Contents::Stub, Some(Box::new(|_| Ok(()))), context);
+        } else {
+            context.saves.end(self.tag.group);
+        }
+    }
+
+    /// The snapshot that is due in a group that stores stubs.
+    pub(super) fn due_on_demand(&self, context: &Context) -> Option<Contents> {
+        if !self.snapshots.may_begin(context.now()) || self.replication.has_new_snapshot {
+            return None;
+        }
+        // A stub frees the space of a whole snapshot, which the log or the next one may need.
+        let is_outdated_whole = self.snapshots.has_whole(Index(1)) && self.snapshots.has_news();
+        let is_in_the_way = is_outdated_whole && !self.has_room_for_whole(context);
+        if !is_in_the_way && self.is_whole_needed(context) {
+            return Some(Contents::Whole);
+        }
+        let is_due = is_in_the_way || self.is_save_due(context);
+        (is_due && !self.is_stored_awaited(context)).then_some(Contents::Stub)
+    }
+
+    fn has_room_for_whole(&self, context: &Context) -> bool {
+        let space = &context.disk.space;
+        let reserve = context.settings.options.log.reserve_bytes;
+        !space.is_tight()
+            && space.has_room_for(self.snapshots.expected_bytes().saturating_add(reserve))
+    }
+
+    /// Whether a call or a member waits for a snapshot, and cannot use the stored one.
+    fn is_whole_needed(&self, context: &Context) -> bool {
+        let is_unserved =
+            |until: &Until| matches!(until, Until::Saved(at) if !self.snapshots.has_whole(*at));
+        self.calls.waits.any(is_unserved)
+            || context.now() >= self.on_demand.retry_after
+                && self.members_in_need(context).any(|member| !self.is_stored_for(member))
+    }
+
+    /// Whether a call, a backup or a member can use the stored snapshot, and has not opened it yet.
+    pub(super) fn is_stored_awaited(&self, context: &Context) -> bool {
+        let covers = |index: &Index| self.snapshots.has_whole(*index);
+        self.calls.waits.any(|until| matches!(until, Until::Saved(index) if covers(index)))
+            || self.on_demand.backups.iter().any(|(index, it)| it.is_waiting() && covers(index))
+            || self.members_in_need(context).any(|member| self.is_stored_for(member))
+    }
+
+    /// On the leader: the connected members for which a transfer was ordered and has not begun.
+    fn members_in_need(&self, context: &Context) -> impl Iterator<Item = MemberId> {
+        let is_in_need = |id: &MemberId| {
+            let seen = self.members().get(*id).map(|member| self.observe(member, context));
+            seen.is_some_and(|seen| seen.is_host_live && seen.is_running)
+                && self.storage.first_index().is_ok_and(|it| self.match_index(*id).next() < it)
+        };
+        self.leadership.iter().flat_map(|it| &it.awaiting_snapshot).copied().filter(is_in_need)
+    }
+
+    /// Whether the stored snapshot can be sent to `member`.
+    fn is_stored_for(&self, member: MemberId) -> bool {
+        let stored = self.storage.snapshot().ok().filter(|it| self.snapshots.has_whole(it.index()));
+        let configuration = stored.and_then(|it| configuration_of(&it.conf_state).ok());
+        configuration.zip(member.node()).is_some_and(|(it, node)| it.contains(node))
+    }
+
+    /// Records whether a member waits for the start of a transfer.
+    pub(super) fn set_awaits_snapshot(&mut self, member: MemberId, awaits: bool) {
+        if let Some(leadership) = &mut self.leadership {
+            leadership.awaiting_snapshot.retain(|it| *it != member);
+            leadership.awaiting_snapshot.extend(awaits.then_some(member));
+        }
+    }
+
+    /// Keeps the snapshot that covers `index` until the backup has opened it or has ended.
+    pub(crate) fn keep_for_backup(&mut self, index: Index, backup: PendingBackup) {
+        self.on_demand.backups.retain(|(_, it)| it.is_waiting());
+        self.on_demand.backups.push((index, backup));
+    }
+
+    /// Called when the writing of a whole snapshot has ended. The pause also follows a success: if
+    /// the transfer keeps failing, a tight disk would else alternate between both kinds at once.
+    pub(super) fn pause_for_members(&mut self, context: &Context) {
+        if self.members_in_need(context).next().is_some() {
+            let OnDemand { attempts, retry_after, .. } = &mut self.on_demand;
+            *retry_after = context.now() + retry_pause(context) * (1 << *attempts);
+            *attempts = MAX_DOUBLINGS.min(*attempts + 1);
+        }
+    }
+
+    pub(super) const fn on_transfer_finished(&mut self) {
+        self.on_demand.attempts = 0;
+        self.on_demand.retry_after = Duration::ZERO;
+    }
+}
