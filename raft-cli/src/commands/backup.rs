@@ -61,6 +61,16 @@ pub(crate) fn backup(arguments: &Arguments<'_>) -> Result<Output> {
     Ok(Output::new(to_json(&infos)).lines(to_table(&infos)).failing(unreadable))
 }
 
+/// Whether a damaged folder has an intact snapshot of the group. Says so if it is only a stub.
+fn can_back_up(folder: &Folder, group: u64) -> bool {
+    let Err(error) = backup_stored_snapshot(folder, group, &mut io::sink()) else { return true };
+    // These words come from raft-host/src/engine/backups/source.rs.
+    if error.reason.contains("snapshots_on_demand") {
+        tell(&format!("Warning: {}.", error.reason));
+    }
+    false
+}
+
 impl Source {
     /// Also returns the groups to back up, and a failure for those that damage has made unreadable.
     fn find(arguments: &Arguments<'_>) -> Result<(Self, Vec<u64>, Option<Failure>)> {
@@ -87,10 +97,7 @@ impl Source {
                 };
                 tell(&format!("Warning: {damage}. Later snapshots and groups may be missing."));
                 let is_one_file = arguments.path("to").is_some() && groups.len() > 1;
-                let is_lost = |group: &mut u64| {
-                    !is_one_file
-                        && backup_stored_snapshot(&folder, *group, &mut io::sink()).is_err()
-                };
+                let is_lost = |group: &mut u64| !is_one_file && !can_back_up(&folder, *group);
                 let lost: Vec<u64> = groups.extract_if(.., is_lost).collect();
                 let failure = match &lost[..] {
                     [] if is_all && stopped.snapshot_files() > groups.len() => {

@@ -12,6 +12,7 @@ mod keep;
 mod leaving;
 mod meaning;
 mod members;
+mod on_demand;
 mod repairs;
 mod sets;
 mod slow_states;

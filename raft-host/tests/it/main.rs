@@ -32,6 +32,7 @@ mod members;
 mod metrics;
 mod network;
 mod old_checks;
+mod on_demand;
 mod operator;
 mod options;
 mod orchestration;

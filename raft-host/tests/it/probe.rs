@@ -89,6 +89,17 @@ impl Controls {
         Arc::new(Self { is_durable: true, ..Self::default() })
     }
 
+    /// A copy of the database as it is now, such as a backup of its files.
+    pub(crate) fn copy(&self) -> Arc<Self> {
+        let database = Mutex::new(self.database.lock().unwrap().clone());
+        Arc::new(Self { is_durable: true, database, ..Self::default() })
+    }
+
+    /// The mark that the last `persist` has stored.
+    pub(crate) fn mark(&self) -> Vec<u8> {
+        self.database.lock().unwrap().as_ref().unwrap().0.clone()
+    }
+
     /// The commands that the last `persist` has stored.
     pub(crate) fn stored(&self) -> Option<String> {
         self.database.lock().unwrap().as_ref().map(|(_, state)| state.commands.join(" "))

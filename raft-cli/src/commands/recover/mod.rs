@@ -19,6 +19,11 @@ use crate::stopped::Stopped;
 use crate::target::Target;
 use crate::terminal::{Progress, confirm};
 
+/// A report says nothing about databases, nor about the option.
+const LOST_DATABASE: &str = "The recovery cannot see databases. With `snapshots_on_demand`, a host \
+                             whose database is lost or too old counts as lost: leave its report \
+                             out, and keep the other databases until the chosen host is ready.";
+
 pub(crate) fn inspect(arguments: &Arguments<'_>) -> Result<Output> {
     let stopped = Target::stopped(&arguments.folder())?;
     let folder = Stopped::new(stopped.path, arguments.groups()).read_survivor()?;
@@ -83,6 +88,7 @@ fn outcome(plan: &RecoveryPlan, folder: &Path, next: Vec<String>) -> Vec<String>
             [] => "Nothing was changed.".to_owned(),
             kept => format!("The quorum of {} is intact. Start the host.", named("group", kept)),
         });
+        lines.push(LOST_DATABASE.to_owned());
         return lines;
     }
     if plan.is_repetition {
@@ -156,6 +162,7 @@ fn warning(plan: &RecoveryPlan, folder: &Path, hosts: &[Option<u64>]) -> Vec<Str
          the column LAST.",
         "Any write that only the lost members had is lost, even if it was acknowledged.",
         "A lost host must never run on its old folder again. If one has survived, add its report.",
+        LOST_DATABASE,
     ];
     lines.extend(always.map(str::to_owned));
     lines.extend(plan.remarks.iter().cloned());

@@ -45,7 +45,10 @@ pub(super) fn steps(
     if !left.is_empty() {
         let groups = named("group", &left.values().flatten().collect::<Vec<_>>());
         steps.push((
-            format!("If this host's state machine has a database for {groups}, move it away."),
+            format!(
+                "If this host's state machine has a database for {groups}, move it away. Keep it \
+                 until the chosen host is ready."
+            ),
             vec![],
         ));
     }

@@ -46,10 +46,11 @@ impl Source {
         })?;
         // An unreadable snapshot is reported when it is copied.
         if Contents::of(&mut source.snapshot).is_ok_and(|it| it == Contents::Stub) {
+            // raft-cli/src/commands/backup.rs matches "snapshots_on_demand".
             return Err(Error::not_accepted(format!(
                 "the last snapshot of group {group} is a stub of `snapshots_on_demand`, so only \
-                 the database has the state: start the host with its database, and take a local \
-                 backup, which needs no quorum"
+                 the database has the state. Back up a running member, with --local if there is \
+                 no quorum. If no member can start, export the database"
             )));
         }
         Ok(source)

@@ -64,6 +64,10 @@ pub struct Recovered {
 /// snapshot. It lists the skipped groups and the backup subfolders on standard error. For data
 /// folders on several machines, see [`recover_survivor`].
 ///
+/// The recovery cannot see databases. With
+/// [`snapshots_on_demand`](crate::Options::snapshots_on_demand), leave out a host whose database is
+/// lost or too old, and keep the other databases until the chosen member is ready.
+///
 /// # Errors
 /// Fails before changing any group if the log of a data folder is missing or damaged, or if two
 /// data folders have different histories of one group. After any other error or an interruption,
