@@ -252,6 +252,7 @@ impl SnapshotWriter {
         state.check_open()?;
         let number = state.snapshot_files.next_number;
         state.snapshot_files.next_number += 1;
+        let leaves_reserve = state.groups.get(&group).is_some_and(|it| it.stores_stubs);
         drop(state);
         let name = file_name(number);
         let file = shared.disk.create(&name);
@@ -265,7 +266,7 @@ impl SnapshotWriter {
             part: Vec::new(),
             bytes: 0,
             file_bytes: 0,
-            leaves_reserve: false,
+            leaves_reserve,
             failure: None,
             is_finished: false,
         })
@@ -278,7 +279,8 @@ impl SnapshotWriter {
     }
 
     /// Sets whether a write fails with [`ErrorKind::Full`] before the disk has less than
-    /// [`reserve_bytes`](crate::Options::reserve_bytes) free.
+    /// [`reserve_bytes`](crate::Options::reserve_bytes) free. By default it does in a group that
+    /// [stores stubs](crate::GroupStorage::set_stores_stubs).
     #[doc(hidden)]
     pub const fn set_leaves_reserve(&mut self, leaves_reserve: bool) {
         self.leaves_reserve = leaves_reserve;

@@ -104,7 +104,10 @@ impl Shared {
         let mut usage = self.usage();
         let state = lock(&self.state);
         let stores_stubs = |id| state.groups.get(&id).is_some_and(|group| group.stores_stubs);
-        usage.groups.iter_mut().filter(|it| stores_stubs(it.id)).for_each(|it| it.snapshot = 0);
+        for group in usage.groups.iter_mut().filter(|it| stores_stubs(it.id)) {
+            group.uncovered = (group.snapshot + group.uncovered).min(self.options.segment_bytes);
+            group.snapshot = 0;
+        }
         drop(state);
         let room = usage.snapshot_room();
         if usage.free_bytes.is_none_or(|free| free >= room + self.options.segment_bytes) {
@@ -179,7 +182,7 @@ impl Folder {
 
 impl GroupStorage {
     /// Sets whether the group can replace its snapshot with a small one at any time. If so, the log
-    /// may grow even if a second snapshot of the stored size would not fit.
+    /// keeps at most the room of one log file for the group's next snapshot.
     #[doc(hidden)]
     pub fn set_stores_stubs(&self, stores_stubs: bool) {
         if let Ok(group) = lock(&self.folder().shared.state).group(self.id()) {

@@ -1,7 +1,7 @@
 //! The stored snapshot of a group, opened to be written as a backup.
 
 use std::io::{self, Write};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Mutex};
 
 use raftcore::Storage;
 use raftcore_log::{GroupStorage, SnapshotReader};
@@ -10,7 +10,7 @@ use super::read_state;
 use crate::engine::failure::Failure;
 use crate::engine::formats::backup::{self, CopyError, Header};
 use crate::engine::ids::GroupId;
-use crate::engine::state::prefix::Contents;
+use crate::engine::state::prefix;
 use crate::types::error::Error;
 use crate::types::lock;
 
@@ -45,7 +45,7 @@ impl Source {
             Error::not_accepted(reason)
         })?;
         // An unreadable snapshot is reported when it is copied.
-        if Contents::of(&mut source.snapshot).is_ok_and(|it| it == Contents::Stub) {
+        if prefix::is_stub(&mut source.snapshot).unwrap_or(false) {
             // raft-cli/src/commands/backup.rs matches "snapshots_on_demand".
             return Err(Error::not_accepted(format!(
                 "the last snapshot of group {group} is a stub of `snapshots_on_demand`, so only \
@@ -107,17 +107,12 @@ fn unwritable(error: &io::Error) -> Error {
 pub struct BackupSlot(Arc<Mutex<Option<Source>>>);
 
 /// Tells whether a backup still waits to open its snapshot.
-pub(crate) struct PendingBackup(Weak<Mutex<Option<Source>>>);
-
-impl PendingBackup {
-    pub(crate) fn is_waiting(&self) -> bool {
-        self.0.upgrade().is_some_and(|slot| lock(&slot).is_none())
-    }
-}
+pub(crate) type IsWaiting = Box<dyn Fn() -> bool + Send>;
 
 impl BackupSlot {
-    pub(crate) fn pending(&self) -> PendingBackup {
-        PendingBackup(Arc::downgrade(&self.0))
+    pub(crate) fn watch(&self) -> IsWaiting {
+        let slot = Arc::downgrade(&self.0);
+        Box::new(move || slot.upgrade().is_some_and(|slot| lock(&slot).is_none()))
     }
 
     pub(crate) fn put(&self, source: Source) {

@@ -183,7 +183,7 @@ impl Engine {
 
     fn snapshot_for(&mut self, call: Call, index: Index, slot: &BackupSlot) -> Result<(), Error> {
         self.with_running(call.group, |group, _| {
-            group.keep_for_backup(index, slot.pending());
+            group.keep_for_backup(index, slot.watch());
             Ok(())
         });
         self.wait(call, Until::Saved(index))

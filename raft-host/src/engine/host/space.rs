@@ -72,6 +72,10 @@ impl Engine {
                 });
             }
         }
+        if self.context.settings.options.snapshots_on_demand && self.context.disk.space.is_tight() {
+            // A resting group may have a whole snapshot that a stub should replace.
+            self.groups.ids().into_iter().for_each(|id| _ = self.groups.touch(id));
+        }
         for id in plan.to_save {
             self.with_running(id, |group, _| {
                 group.snapshots.request();

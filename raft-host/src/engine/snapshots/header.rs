@@ -6,24 +6,22 @@ use raftcore_log::SnapshotReader;
 
 use crate::engine::failure::Failure;
 use crate::engine::ids::{FolderId, GroupId, MemberId};
-use crate::engine::state::State;
-use crate::engine::state::prefix::{self, Contents, STUB_START};
+use crate::engine::state::prefix::STUB_START;
+use crate::engine::state::{State, prefix};
 use crate::types::codec::{Put, Take};
 
 /// Precedes the state in a mark whose folder may have a stub. It is no format version, so releases
 /// up to 0.1.8 refuse the mark. They would send the stub to other members.
 const STUB_FLAG: u8 = 0;
 
-pub(crate) fn encode(state: &State, contents: Contents) -> Vec<u8> {
-    match contents {
-        Contents::Whole => prefix::encode(state),
-        Contents::Stub => [&STUB_START[..], &prefix::encode(state)].concat(),
-    }
+pub(crate) fn encode(state: &State, is_stub: bool) -> Vec<u8> {
+    let header = prefix::encode(state);
+    if is_stub { [&STUB_START[..], &header].concat() } else { header }
 }
 
 /// Reads the header of a snapshot, and leaves the reader at the start of the application state.
 pub(crate) fn read(reader: &mut SnapshotReader) -> Result<State, Failure> {
-    if Contents::of(reader)? == Contents::Stub {
+    if prefix::is_stub(reader)? {
         reader.seek_to(STUB_START.len() as u64);
     }
     prefix::read(reader)?.ok_or(Failure::UnknownFormat)

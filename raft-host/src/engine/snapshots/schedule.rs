@@ -7,7 +7,6 @@ use raftcore::{Index, PeerStatus, Status};
 
 use super::stagger::Stagger;
 use crate::engine::ids::MemberId;
-use crate::engine::state::prefix::Contents;
 use crate::types::options::Options;
 
 /// The log's overhead per entry, in bytes.
@@ -33,9 +32,11 @@ pub(crate) struct Schedule {
     /// size of that snapshot.
     last: Index,
     last_bytes: u64,
-    /// What the stored snapshot holds, and what the latest one that was begun holds.
-    pub(crate) stored: Contents,
-    pub(crate) saving: Contents,
+    /// Whether the stored snapshot is a stub, and whether the latest one that was begun is.
+    pub(crate) is_stub: bool,
+    pub(crate) saves_stub: bool,
+    /// Whether the stored snapshot is a stub that has replaced a snapshot with the same index.
+    has_reused_index: bool,
     /// Whether periodic snapshots are stubs. `running::on_demand` then decides which kind is due.
     pub(crate) stores_stubs: bool,
     /// Whether a crash now could leave a stub as the stored snapshot.
@@ -93,7 +94,7 @@ impl Schedule {
     ) {
         self.last = last;
         self.last_bytes = last_bytes;
-        self.stored = Contents::Whole;
+        self.is_stub = false;
         self.entries = entries;
         self.bytes = bytes + entries * ENTRY_BYTES;
         self.condition = Condition::Trusted;
@@ -120,17 +121,12 @@ impl Schedule {
 
     /// Whether the stored snapshot is whole, includes this entry, and has not proved unreadable.
     pub(crate) fn has_whole(&self, index: Index) -> bool {
-        index <= self.last && self.stored == Contents::Whole && !self.is_unreadable()
+        index <= self.last && !self.is_stub && !self.is_unreadable()
     }
 
     /// As `has_whole`, but not while the snapshot is being verified.
     pub(crate) fn has_intact(&self, index: Index) -> bool {
         self.has_whole(index) && self.condition == Condition::Trusted
-    }
-
-    /// Whether a snapshot with the same index could be better than the stored one.
-    pub(crate) fn is_replaceable(&self) -> bool {
-        self.is_unreadable() || self.stored == Contents::Stub
     }
 
     pub(crate) fn is_unreadable(&self) -> bool {
@@ -174,11 +170,11 @@ impl Schedule {
         self.replace_after = now.max(self.replace_after).saturating_add(pause);
     }
 
-    /// Whether the stored snapshot is unreadable, no replacement is being written, and no entry has
-    /// been applied since the snapshot was taken. A replacement would then have the same index as
-    /// the unreadable snapshot.
+    /// Whether the stored snapshot is unreadable or has given way to a stub, no replacement is
+    /// being written, and no entry has been applied since the snapshot was taken. A replacement
+    /// would then have the same index as the earlier snapshot.
     pub(crate) fn lacks_entry_for_replacement(&self) -> bool {
-        self.is_unreadable() && self.entries == 0 && !self.is_saving
+        (self.is_unreadable() || self.has_reused_index) && self.entries == 0 && !self.is_saving
     }
 
     /// Whether a snapshot exists or is being written.
@@ -192,13 +188,9 @@ impl Schedule {
     }
 
     pub(crate) fn is_due(&self, options: &Options, now: Duration) -> bool {
-        let mut bytes = self.interval_bytes(options);
-        let mut entries = options.snapshot_entries;
-        if !self.stores_stubs {
-            bytes = self.stagger.bytes(bytes, self.last);
-            entries = self.stagger.entries(entries, self.last);
-        }
-        let is_due = self.bytes >= bytes || self.entries >= entries || self.is_wanted;
+        let is_due = self.bytes >= self.stagger.bytes(self.interval_bytes(options), self.last)
+            || self.entries >= self.stagger.entries(options.snapshot_entries, self.last)
+            || self.is_wanted;
         is_due && self.has_news() && self.may_begin(now)
     }
 
@@ -214,15 +206,14 @@ impl Schedule {
 
     /// Whether a new snapshot would be useful: entries were applied since the stored snapshot, or
     /// the stored snapshot is unreadable, or it is a stub and the next one will be whole.
-    pub(crate) fn has_news(&self) -> bool {
-        let has_former_stub = self.stored == Contents::Stub && !self.stores_stubs;
-        self.entries > 0 || self.is_unreadable() || has_former_stub
+    fn has_news(&self) -> bool {
+        self.entries > 0 || self.is_unreadable() || self.is_stub && !self.stores_stubs
     }
 
     /// Records that the writing of a snapshot has begun. `command` is the index of the last command
     /// that the snapshot includes. `is_frozen` is whether it is written from a copy of the state.
     pub(crate) const fn on_begun(&mut self, command: u64, is_frozen: bool) {
-        self.stagger.has_frozen = is_frozen;
+        self.stagger.pauses_nobody = is_frozen || self.stores_stubs;
         self.saving_command = command;
         self.before_saving = (self.entries, self.bytes, self.is_wanted);
         self.is_saving = true;
@@ -265,7 +256,8 @@ impl Schedule {
         let before = std::mem::replace(&mut self.last, index);
         self.is_saving = false;
         self.last_bytes = bytes;
-        self.stored = self.saving;
+        self.is_stub = self.saves_stub;
+        self.has_reused_index = self.is_stub && before == index;
         self.condition = Condition::Trusted;
         self.last_command = Some(self.saving_command);
         self.held.retain_mut(|hold| {

@@ -17,9 +17,9 @@ pub(crate) struct Stagger {
     /// are evenly spaced whatever the ids are, which no hash of the id alone achieves.
     place: u64,
     has_several_voters: bool,
-    /// Whether the last snapshot since the start was written from a copy, so that no command waited
-    /// for it.
-    pub(super) has_frozen: bool,
+    /// Whether the group stores stubs, or its last snapshot since the start was written from a
+    /// copy.
+    pub(crate) pauses_nobody: bool,
 }
 
 impl Stagger {
@@ -41,7 +41,7 @@ impl Stagger {
 
     /// `last` rotates the places, so that no member always takes the most snapshots.
     const fn lowered(&self, limit: u64, last: Index) -> u64 {
-        if self.has_frozen || !self.has_several_voters {
+        if self.pauses_nobody || !self.has_several_voters {
             return limit;
         }
         let part = self.place.wrapping_add(mix(last.0));

@@ -12,24 +12,13 @@ use crate::types::codec::{Put, Take};
 /// zero, so releases up to 0.1.8 take a stub for an unknown format.
 pub(crate) const STUB_START: [u8; 4] = [0; 4];
 
-/// What a snapshot holds.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(crate) enum Contents {
-    /// The header and the application's state.
-    #[default]
-    Whole,
-    /// Only the header. The state is in the state machine's database.
-    Stub,
-}
-
-impl Contents {
-    /// Leaves the reader at the start of the snapshot.
-    pub(crate) fn of(reader: &mut SnapshotReader) -> io::Result<Self> {
-        let mut start = Vec::new();
-        let read = reader.by_ref().take(STUB_START.len() as u64).read_to_end(&mut start);
-        reader.seek_to(0);
-        read.map(|_| if start == STUB_START { Self::Stub } else { Self::Whole })
-    }
+/// Whether a snapshot is a *stub*: it has only the header, and the application's state is in the
+/// state machine's database. Leaves the reader at the start of the snapshot.
+pub(crate) fn is_stub(reader: &mut SnapshotReader) -> io::Result<bool> {
+    let mut start = Vec::new();
+    let read = reader.by_ref().take(STUB_START.len() as u64).read_to_end(&mut start);
+    reader.seek_to(0);
+    read.map(|_| start == STUB_START)
 }
 
 pub(crate) fn encode(state: &State) -> Vec<u8> {

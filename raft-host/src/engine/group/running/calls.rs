@@ -14,7 +14,6 @@ use crate::engine::rules::skips::CURE;
 use crate::engine::rules::waits::{Facts, Until, Wait};
 use crate::engine::snapshots::schedule::Schedule;
 use crate::engine::state::members::Member;
-use crate::engine::state::prefix::Contents;
 use crate::types::error::{Error, ErrorKind};
 
 impl Running {
@@ -27,9 +26,7 @@ impl Running {
             return Err(Error::not_accepted(reason));
         }
         match wait.until {
-            Until::Saved(index)
-                if index > self.snapshots.last() || self.snapshots.stored == Contents::Stub =>
-            {
+            Until::Saved(index) if index > self.snapshots.last() || self.snapshots.is_stub => {
                 self.request_whole(Schedule::request);
             }
             Until::Saved(_) => {

@@ -15,7 +15,6 @@ use crate::engine::jobs::Work;
 use crate::engine::machine::apply::Application;
 use crate::engine::machine::{Machine, Output, Task, Versions};
 use crate::engine::rules::waits::Until;
-use crate::engine::state::prefix::Contents;
 
 /// The least time between two calls of `persist` that the state machine has requested.
 const REQUESTED_PERSIST_PAUSE: Duration = Duration::from_secs(1);
@@ -137,9 +136,9 @@ impl Running {
         if let Some(order) = self.digests.start() {
             return Some(Task::Digest { mark: self.mark(context), order });
         }
-        if let Some(contents) = self.begin_save(context) {
-            self.work.persists_for_stub = contents == Contents::Stub;
-            let freezes = contents == Contents::Whole;
+        if self.begin_save(context) {
+            self.work.persists_for_stub = self.snapshots.saves_stub;
+            let freezes = !self.snapshots.saves_stub;
             return Some(Task::Persist { mark: self.mark(context), freezes });
         }
         if !(self.work.has_read_last && self.may_apply())
@@ -217,7 +216,7 @@ impl Running {
             }
             Output::Frozen { is_durable, copy } => {
                 self.on_persisted(is_durable)?;
-                self.save(Contents::Whole, copy, context);
+                self.save(copy, context);
             }
             Output::Digested { is_durable, digest } => {
                 is_durable.map_or(Ok(()), |is_durable| self.on_persisted(is_durable))?;

@@ -10,61 +10,71 @@ use raftcore::{Index, Storage};
 
 use super::Running;
 use super::snapshots::retry_pause;
-use crate::engine::backups::source::PendingBackup;
+use crate::engine::backups::source::IsWaiting;
 use crate::engine::context::Context;
 use crate::engine::ids::MemberId;
 use crate::engine::rules::waits::Until;
 use crate::engine::state::applied::configuration_of;
-use crate::engine::state::prefix::Contents;
 
 /// How often the pause between two whole snapshots for members can double.
 const MAX_DOUBLINGS: u32 = 6;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Stub,
+    Whole,
+}
+
 #[derive(Default)]
 pub(super) struct OnDemand {
     /// The backups that have not opened a snapshot yet, each with the entry that it must cover.
-    backups: Vec<(Index, PendingBackup)>,
-    /// How many whole snapshots were attempted for members since a transfer last succeeded.
+    backups: Vec<(Index, IsWaiting)>,
+    /// How many whole snapshots were attempted for members since `end_pause`.
     attempts: u32,
     /// The earliest time for the next of those attempts.
     retry_after: Duration,
 }
 
+impl OnDemand {
+    /// Called when a transfer has succeeded, or the members have changed.
+    pub(super) const fn end_pause(&mut self) {
+        self.attempts = 0;
+        self.retry_after = Duration::ZERO;
+    }
+}
+
 impl Running {
     pub(super) fn set_stores_stubs(&mut self, stores_stubs: bool) {
         self.snapshots.stores_stubs = stores_stubs;
+        self.snapshots.stagger.pauses_nobody = stores_stubs;
         self.storage.set_stores_stubs(stores_stubs);
     }
 
     /// Called after the `persist` for a stub. If that has stored nothing, a whole snapshot follows.
     pub(super) fn save_stub(&mut self, context: &mut Context) {
         if self.snapshots.stores_stubs {
-            self.save(Contents::Stub, Some(Box::new(|_| Ok(()))), context);
+            self.save(Some(Box::new(|_| Ok(()))), context);
         } else {
             context.saves.end(self.tag.group);
         }
     }
 
-    /// The snapshot that is due in a group that stores stubs.
-    pub(super) fn due_on_demand(&self, context: &Context) -> Option<Contents> {
+    pub(super) fn due_snapshot(&self, context: &Context) -> Option<Kind> {
+        if !self.snapshots.stores_stubs {
+            return self.is_save_due(context).then_some(Kind::Whole);
+        }
         if !self.snapshots.may_begin(context.now()) || self.replication.has_new_snapshot {
             return None;
         }
         // A stub frees the space of a whole snapshot, which the log or the next one may need.
-        let is_outdated_whole = self.snapshots.has_whole(Index(1)) && self.snapshots.has_news();
-        let is_in_the_way = is_outdated_whole && !self.has_room_for_whole(context);
+        let space = &context.disk.space;
+        let is_in_the_way = self.snapshots.has_whole(Index(1))
+            && (space.is_tight() || !space.has_room_for(self.snapshots.expected_bytes()));
         if !is_in_the_way && self.is_whole_needed(context) {
-            return Some(Contents::Whole);
+            return Some(Kind::Whole);
         }
         let is_due = is_in_the_way || self.is_save_due(context);
-        (is_due && !self.is_stored_awaited(context)).then_some(Contents::Stub)
-    }
-
-    fn has_room_for_whole(&self, context: &Context) -> bool {
-        let space = &context.disk.space;
-        let reserve = context.settings.options.log.reserve_bytes;
-        !space.is_tight()
-            && space.has_room_for(self.snapshots.expected_bytes().saturating_add(reserve))
+        (is_due && !self.is_stored_awaited(context)).then_some(Kind::Stub)
     }
 
     /// Whether a call or a member waits for a snapshot, and cannot use the stored one.
@@ -80,7 +90,7 @@ impl Running {
     pub(super) fn is_stored_awaited(&self, context: &Context) -> bool {
         let covers = |index: &Index| self.snapshots.has_whole(*index);
         self.calls.waits.any(|until| matches!(until, Until::Saved(index) if covers(index)))
-            || self.on_demand.backups.iter().any(|(index, it)| it.is_waiting() && covers(index))
+            || self.on_demand.backups.iter().any(|(at, is_waiting)| is_waiting() && covers(at))
             || self.members_in_need(context).any(|member| self.is_stored_for(member))
     }
 
@@ -110,8 +120,8 @@ impl Running {
     }
 
     /// Keeps the snapshot that covers `index` until the backup has opened it or has ended.
-    pub(crate) fn keep_for_backup(&mut self, index: Index, backup: PendingBackup) {
-        self.on_demand.backups.retain(|(_, it)| it.is_waiting());
+    pub(crate) fn keep_for_backup(&mut self, index: Index, backup: IsWaiting) {
+        self.on_demand.backups.retain(|(_, is_waiting)| is_waiting());
         self.on_demand.backups.push((index, backup));
     }
 
@@ -123,10 +133,5 @@ impl Running {
             *retry_after = context.now() + retry_pause(context) * (1 << *attempts);
             *attempts = MAX_DOUBLINGS.min(*attempts + 1);
         }
-    }
-
-    pub(super) const fn on_transfer_finished(&mut self) {
-        self.on_demand.attempts = 0;
-        self.on_demand.retry_after = Duration::ZERO;
     }
 }

@@ -14,7 +14,6 @@ use crate::engine::ids::{MemberId, Route};
 use crate::engine::jobs::Work;
 use crate::engine::peers::MAX_UNSENT_BEFORE_ENTRIES;
 use crate::engine::rules::waits::Until;
-use crate::engine::state::prefix::Contents;
 
 /// Unfinished work from `Ready` values that were already taken from the Raft node.
 #[derive(Default)]
@@ -265,7 +264,7 @@ impl Running {
             self.request_persist();
         }
         self.replication.has_unsynced_snapshot = false;
-        self.snapshots.may_leave_stub = self.snapshots.stored == Contents::Stub;
+        self.snapshots.may_leave_stub = self.snapshots.is_stub;
         self.release_replies(context)?;
         if self.calls.waits.any(|until| matches!(until, Until::Saved(_))) {
             self.finish_waits(context);

@@ -111,6 +111,7 @@ impl Running {
     pub(super) fn on_members_changed(&mut self, context: &mut Context) {
         self.list_members(context);
         self.stagger_snapshots();
+        self.on_demand.end_pause();
         self.calls.proposals.has_version_two = self.applied.state.version >= Version::TWO;
         let members = &self.applied.state.members;
         self.routes.newer.retain(|(id, _)| members.get(*id).is_none() && !members.was_removed(*id));

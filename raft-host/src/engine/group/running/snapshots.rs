@@ -7,6 +7,7 @@ use raftcore::{Body, Index, Message, NodeId, Snapshot, SnapshotStatus, Storage, 
 use raftcore_log::SnapshotReader;
 
 use super::Running;
+use super::on_demand::Kind;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
@@ -18,7 +19,7 @@ use crate::engine::snapshots::header::{self, Mark, Owner};
 use crate::engine::snapshots::outgoing::{Order, Stream};
 use crate::engine::snapshots::schedule::Schedule;
 use crate::engine::state::applied::{Applied, configuration_of};
-use crate::engine::state::prefix::Contents;
+use crate::engine::state::prefix;
 use crate::types::error::Error;
 use crate::types::event::Event;
 use crate::types::state_machine::Frozen;
@@ -57,7 +58,7 @@ impl Running {
         context: &mut Context,
     ) -> Result<(), Failure> {
         let mut reader = opened?;
-        if Contents::of(&mut reader)? == Contents::Stub {
+        if prefix::is_stub(&mut reader)? {
             return Err(Failure::StateLost);
         }
         let bytes = SnapshotReader::bytes(&reader);
@@ -138,28 +139,26 @@ impl Running {
         }
     }
 
-    /// Returns the snapshot that the group starts now, if any. The snapshot must be due, the disk
-    /// must have room, and the group must not have to wait for other groups' snapshots.
-    pub(super) fn begin_save(&mut self, context: &mut Context) -> Option<Contents> {
-        let contents = match self.snapshots.stores_stubs {
-            true => self.due_on_demand(context)?,
-            false => self.is_save_due(context).then_some(Contents::Whole)?,
-        };
+    /// Returns whether the group starts a snapshot now. The snapshot must be due, the disk must
+    /// have room, and the group must not have to wait for other groups' snapshots.
+    pub(super) fn begin_save(&mut self, context: &mut Context) -> bool {
+        let Some(kind) = self.due_snapshot(context) else { return false };
         if self.is_within_batch() || self.awaits_later_entry() {
-            return None;
+            return false;
         }
-        let bytes = if contents == Contents::Stub { 0 } else { self.snapshots.expected_bytes() };
-        if contents == Contents::Whole && !context.disk.space.may_claim(bytes) {
+        self.snapshots.saves_stub = kind == Kind::Stub;
+        let bytes = if kind == Kind::Stub { 0 } else { self.snapshots.expected_bytes() };
+        if kind == Kind::Whole && !context.disk.space.may_claim(bytes) {
             // The disk has no room for the snapshot. Leave the request pending, so that each tick
             // retries it.
             self.request_whole(Schedule::request);
-            return None;
+            return false;
         }
         let begins = context.saves.begin(self.tag.group);
         if begins {
             context.disk.space.claim(bytes);
         }
-        begins.then_some(contents)
+        begins
     }
 
     /// On the leader: the index after which the log must be retained for a member that is catching
@@ -170,16 +169,15 @@ impl Running {
 
     /// Starts the background job that writes a snapshot: from a point-in-time copy of the state if
     /// there is one, or else from the state machine.
-    pub(super) fn save(&mut self, contents: Contents, copy: Option<Frozen>, context: &mut Context) {
-        self.snapshots.saving = contents;
+    pub(super) fn save(&mut self, copy: Option<Frozen>, context: &mut Context) {
         self.snapshots.on_begun(self.applied.state.commands, copy.is_some());
         let save = Box::new(Save {
             storage: self.storage.clone(),
             position: self.applied.position,
             conf_state: self.applied.configuration.to_conf_state(),
-            header: header::encode(&self.applied.state, contents),
+            header: header::encode(&self.applied.state, self.snapshots.saves_stub),
             // The disk has no room kept for a state that is stored as a stub.
-            leaves_reserve: contents == Contents::Whole && self.uses_stubs(),
+            leaves_reserve: !self.snapshots.saves_stub && self.uses_stubs(),
         });
         match copy {
             Some(copy) => context.out.run(Work::SaveCopy { save, copy }),
@@ -192,13 +190,15 @@ impl Running {
         context.saves.end(self.tag.group);
         let group = self.tag.group;
         let stored = self.storage.snapshot()?.index();
-        let replaces = self.snapshots.is_replaceable() && stored == self.snapshots.last();
+        let is_stub = self.snapshots.saves_stub;
+        let changes_kind = is_stub != self.snapshots.is_stub;
+        let replaces =
+            (self.snapshots.is_unreadable() || changes_kind) && stored == self.snapshots.last();
         let is_needless = |index| index < stored || index == stored && !replaces;
         if saved.as_ref().is_ok_and(|(snapshot, _)| is_needless(snapshot.index())) {
             self.snapshots.on_overtaken();
             return Ok(());
         }
-        let is_stub = self.snapshots.saving == Contents::Stub;
         if is_stub && self.is_stored_awaited(context) {
             self.snapshots.on_given_up();
             return Ok(());
@@ -206,7 +206,7 @@ impl Running {
         let is_on_demand = !is_stub && self.snapshots.stores_stubs;
         if is_on_demand {
             self.pause_for_members(context);
-            context.disk.space.request_survey();
+            context.disk.space.is_survey_due = true;
         }
         let stored = saved.and_then(|(snapshot, bytes)| {
             self.storage.replace_snapshot(&snapshot)?;
@@ -216,8 +216,11 @@ impl Running {
             Ok((index, bytes)) => {
                 let peers = self.node.status().progress;
                 let last_dropped = self.snapshots.on_stored(index, bytes, &peers);
-                // Ignore a compaction error: there may be nothing to compact.
-                let _ = self.storage.compact(last_dropped);
+                // A whole snapshot between two stubs must not shorten the log for absent members.
+                if !(is_on_demand && changes_kind) {
+                    // Ignore a compaction error: there may be nothing to compact.
+                    let _ = self.storage.compact(last_dropped);
+                }
                 let verb = if is_stub { "made as a stub" } else { "made" };
                 let what = format!("{verb}, {bytes} bytes");
                 context.out.event(Event::Snapshot { group: group.0, index: index.0, what });
@@ -293,8 +296,7 @@ impl Running {
         let route = self.route_to(to.into());
         let snapshot = &*snapshot;
         let route = route.filter(|_| self.skips.is_agreed_with(to.into()));
-        let is_stub = self.snapshots.stored == Contents::Stub;
-        if is_stub || !configuration_of(&snapshot.conf_state)?.contains(message.to) {
+        if self.snapshots.is_stub || !configuration_of(&snapshot.conf_state)?.contains(message.to) {
             // The stored snapshot lacks the state. Or its configuration does not include the new
             // member, so the member would reject it. Request a newer snapshot. One that is being
             // written may do. If it does not, the node asks again after the next heartbeat.
@@ -328,7 +330,7 @@ impl Running {
         status: SnapshotStatus,
     ) -> Result<(), Failure> {
         if status == SnapshotStatus::Finished {
-            self.on_transfer_finished();
+            self.on_demand.end_pause();
         }
         Ok(self.node.report_snapshot(member, status)?)
     }

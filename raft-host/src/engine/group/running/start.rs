@@ -23,7 +23,7 @@ use crate::engine::peers::directory::Listing;
 use crate::engine::rules::replies::Replies;
 use crate::engine::rules::skips::Skips;
 use crate::engine::snapshots::header::{Mark, Owner};
-use crate::engine::state::prefix::Contents;
+use crate::engine::state::prefix;
 
 /// After a restart, a member sends and receives no Raft messages for up to this many election
 /// timeouts. That gives the other hosts time to check that its data folder is not an outdated copy.
@@ -181,11 +181,9 @@ impl Running {
         let log_bytes = self.storage.entry_bytes(snapshot.index(), position.index)?;
         self.snapshots.on_loaded(snapshot.index(), last_bytes, entries, log_bytes);
         // A snapshot that cannot be read now must not be sent later if it may be a stub.
-        let is_doubtful = may_have_stub && !snapshot.is_empty();
-        let assumed = if is_doubtful { Contents::Stub } else { Contents::Whole };
-        self.snapshots.stored =
-            reader.and_then(|mut it| Contents::of(&mut it).ok()).unwrap_or(assumed);
-        self.snapshots.may_leave_stub = self.snapshots.stored == Contents::Stub;
+        let is_stub = reader.and_then(|mut it| prefix::is_stub(&mut it).ok());
+        self.snapshots.is_stub = is_stub.unwrap_or(may_have_stub && !snapshot.is_empty());
+        self.snapshots.may_leave_stub = self.snapshots.is_stub;
         self.set_deadline(self.machine.as_ref().and_then(|machine| machine.deadline));
         self.clock.observe(state.time, context.now());
         self.applied.position = position;

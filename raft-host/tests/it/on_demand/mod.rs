@@ -1,12 +1,13 @@
 //! Tests of the option `snapshots_on_demand`, in virtual time. The tool's part is tested in
 //! raft-cli/tests/it/on_demand.rs.
 
+mod disks;
+
 use std::io::{self, Read, Write};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
-use raftcore_host::engine::{Ask, BackupSlot, OperationKind};
+use raftcore_host::engine::{Ask, BackupSlot, CommandKind, OperationKind};
 use raftcore_host::{Answer, ApplyError, At, Event, Options, StateMachine, check_backup};
 use raftcore_log::Disk;
 
@@ -28,16 +29,29 @@ fn on_demand(options: &mut Options) {
 
 fn with_state(hosts: u64) -> Engines {
     let mut engines = Engines::founded_with(hosts, 1, on_demand);
-    let row = "x".repeat(8 * ROW_BYTES as usize);
-    (0..STATE / row.len() as u64).for_each(|_| engines.write(1, &row));
-    engines.run_until(Engines::rests);
+    fill(&mut engines, 1, STATE);
     engines
+}
+
+fn write_in(engines: &mut Engines, group: u64, command: &str) -> Answer {
+    let call = engines.ask_in(group, 1, Ask::Propose(CommandKind::Plain, command.into()));
+    engines.wait(call)
+}
+
+/// Lets the state of a group grow by `bytes`.
+fn fill(engines: &mut Engines, group: u64, bytes: u64) {
+    let row = "x".repeat(8 * ROW_BYTES as usize);
+    (0..bytes / row.len() as u64).for_each(|_| drop(write_in(engines, group, &row).unwrap()));
+    engines.run_until(Engines::rests);
+}
+
+fn row() -> String {
+    format!("set:row:{}", "y".repeat(ROW_BYTES as usize))
 }
 
 /// Lets the log grow by `bytes`, but not the state.
 fn overwrite(engines: &mut Engines, bytes: u64) {
-    let command = format!("set:row:{}", "y".repeat(ROW_BYTES as usize));
-    (0..bytes / ROW_BYTES).for_each(|_| engines.write(1, &command));
+    (0..bytes / ROW_BYTES).for_each(|_| engines.write(1, &row()));
 }
 
 /// How many of the host's snapshot events begin with these words.
@@ -57,11 +71,6 @@ fn open(engines: &mut Engines, host: u64, machine: Box<dyn StateMachine>) -> Ans
     engines.start_without_groups(host);
     let call = engines.ask(host, Ask::Open(machine));
     engines.wait(call)
-}
-
-fn leave_free(engines: &Engines, host: u64, bytes: u64) {
-    let disk = &engines.disks[&host];
-    disk.set_capacity(Some(disk.used() + bytes));
 }
 
 fn await_state(engines: &mut Engines, host: u64) {
@@ -166,6 +175,22 @@ fn a_follower_that_misses_almost_snapshot_bytes_needs_no_snapshot() {
 }
 
 #[test]
+fn a_backup_does_not_shorten_the_log_for_an_absent_follower() {
+    let mut engines = with_state(3);
+    let stubs = count(&engines, 1, STUB);
+    while count(&engines, 1, STUB) == stubs {
+        overwrite(&mut engines, ROW_BYTES);
+    }
+    overwrite(&mut engines, SNAPSHOT_BYTES - 2 * ROW_BYTES);
+    engines.stop(3);
+    overwrite(&mut engines, SNAPSHOT_BYTES / 4);
+    snapshot(&mut engines, 1).unwrap();
+    engines.start(3);
+    await_state(&mut engines, 3);
+    assert_eq!(count(&engines, 1, "sent"), 0);
+}
+
+#[test]
 fn a_new_member_gets_one_whole_snapshot_although_stubs_are_due_all_the_time() {
     let mut engines = with_state(1);
     engines.stop(1);
@@ -208,95 +233,6 @@ fn no_stub_replaces_the_snapshot_of_a_backup_until_it_is_opened_or_abandoned() {
             engines.write(1, "b");
             assert_eq!(count(&engines, 1, STUB), stubs + 1);
         }
-    }
-}
-
-#[track_caller]
-fn assert_never_full(engines: &Engines, host: u64) {
-    let warnings = engines.warnings(host);
-    assert!(!warnings.lines().any(|line| line.ends_with("the disk is full")), "{warnings:.2000}");
-    assert!(engines.status(host).is_ready);
-}
-
-#[test]
-fn a_whole_snapshot_that_does_not_fit_fails_its_caller_and_stubs_go_on() {
-    let mut engines = with_state(3);
-    let term = engines.status(1).term;
-    leave_free(&engines, 1, STATE / 2);
-    let error = snapshot(&mut engines, 1).unwrap_err();
-    assert!(error.reason.contains("`reserve_bytes`"), "{error}");
-    let stubs = count(&engines, 1, STUB);
-    overwrite(&mut engines, STATE);
-    engines.run(20 * ELECTION_TIMEOUT);
-    assert!(count(&engines, 1, STUB) >= stubs + 30);
-    assert_eq!((engines.saves(1), engines.status(1).term), (1, term));
-    assert_never_full(&engines, 1);
-}
-
-#[test]
-fn only_a_member_that_still_needs_a_snapshot_causes_retries_with_growing_pauses() {
-    let mut engines = with_state(3);
-    engines.stop(3);
-    overwrite(&mut engines, 3 * SNAPSHOT_BYTES);
-    assert_eq!(engines.saves(1), 0, "the member is not connected");
-    leave_free(&engines, 1, STATE / 2);
-    engines.start(3);
-    let mut pauses: Vec<Duration> = Vec::new();
-    for attempt in 1..=4 {
-        pauses.push(engines.run_until(|engines| engines.saves(1) == attempt));
-        overwrite(&mut engines, STATE / 2);
-    }
-    assert!(pauses[1..].iter().map(Duration::as_secs).eq([5, 10, 20]), "{pauses:?}");
-    assert_never_full(&engines, 1);
-
-    engines.stop(3);
-    engines.run(200 * ELECTION_TIMEOUT);
-    assert_eq!(engines.saves(1), 4);
-    engines.disks[&1].set_capacity(None);
-    engines.start(3);
-    await_state(&mut engines, 3);
-}
-
-#[test]
-fn a_member_that_cannot_take_the_snapshot_neither_ends_stubs_nor_causes_endless_saves() {
-    let mut engines = with_state(3);
-    engines.stop(3);
-    overwrite(&mut engines, 3 * SNAPSHOT_BYTES);
-    leave_free(&engines, 1, STATE * 3 / 2);
-    leave_free(&engines, 3, STATE / 2);
-    engines.start(3);
-    for _ in 0..300 {
-        overwrite(&mut engines, 4 * ROW_BYTES);
-        engines.run(TICK);
-    }
-    assert_eq!(engines.saves(1), 3, "after pauses of 5 and 10 s");
-    assert_never_full(&engines, 1);
-}
-
-#[test]
-fn room_for_one_whole_snapshot_is_enough_for_any_number_of_them() {
-    for free in (10..24).map(|eighths| STATE * eighths / 8) {
-        let mut engines = with_state(1);
-        leave_free(&engines, 1, free);
-        for bytes in [ROW_BYTES, ROW_BYTES, 4 * SNAPSHOT_BYTES] {
-            snapshot(&mut engines, 1).unwrap();
-            overwrite(&mut engines, bytes);
-        }
-        assert_eq!(engines.saves(1), 3, "with {free} bytes");
-        assert_never_full(&engines, 1);
-    }
-}
-
-#[test]
-fn the_log_grows_beside_a_whole_snapshot_for_which_no_second_one_would_fit() {
-    for free in (28..36).map(|sixteenths| STATE * sixteenths / 16) {
-        let mut engines = with_state(1);
-        leave_free(&engines, 1, free);
-        let slot = BackupSlot::default();
-        let call = engines.operate(1, OperationKind::SnapshotFor(slot.clone()));
-        engines.wait(call).unwrap();
-        overwrite(&mut engines, STATE / 4);
-        assert_never_full(&engines, 1);
     }
 }
 
