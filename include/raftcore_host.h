@@ -506,6 +506,13 @@ typedef struct raftcore_host_options {
     /// copies the ids. It fails if one is 0 or at least 2^63, or if items is NULL and count is not
     /// 0. Default RAFTCORE_IDS_INIT: no host is preferred.
     raftcore_ids preferred_leaders;
+    /// If 1, the state of a state machine with persist and persisted is saved only for a member
+    /// that needs a snapshot, for a backup, and for raftcore_group_snapshot. The log is then
+    /// compacted after persist alone, so the data folder cannot rebuild a lost database. Releases
+    /// up to 0.1.8 refuse a database that was used with this option. Since 0.1.9.
+    uint32_t snapshots_on_demand;
+    /// Reserved; must be zero.
+    uint32_t reserved5;
 } raftcore_host_options;
 
 /* ------------------------------------------------------------------------------------------------
@@ -1840,7 +1847,7 @@ void raftcore_binding_report_failed_task(raftcore_group *group, uint64_t term);
 #define RAFTCORE_HOST_OPTIONS_INIT \
     {sizeof(raftcore_host_options), 0, NULL, 0, NULL, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, NULL, \
      NULL, 0, 0, NULL, NULL, NULL, 0, 0, NULL RAFTCORE_UNUSED, RAFTCORE_SLICE_INIT, 0, 0, 0, 0, \
-     0, 0, 0, 0, 0, RAFTCORE_IDS_INIT}
+     0, 0, 0, 0, 0, RAFTCORE_IDS_INIT, 0, 0}
 #define RAFTCORE_NEW_GROUP_INIT {0, NULL, NULL, 0 RAFTCORE_UNUSED}
 #define RAFTCORE_SIMULATION_OPTIONS_INIT \
     {sizeof(raftcore_simulation_options), NULL, NULL, NULL, 0, 0, 0}

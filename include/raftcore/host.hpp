@@ -76,6 +76,10 @@ struct host_options {
     /// The ids of the hosts that should lead, in any order. A host that is not listed hands each
     /// group that it leads over to a healthy voter that is. Default: no host is preferred.
     std::vector<uint64_t> preferred_leaders = {};
+    /// Whether a durable state machine is saved only for a member that needs a snapshot, for a
+    /// backup, and for group::snapshot. The data folder then cannot rebuild a lost database. With a
+    /// library before 0.1.9, host::open fails if this is set.
+    bool snapshots_on_demand = false;
 };
 
 /// Describes a group to open with host::open_groups.
@@ -134,6 +138,7 @@ public:
         raw.balance_leaders = options.balance_leaders ? 1U : 0U;
         raw.disable_control = options.control ? 0U : 1U;
         raw.single_thread = options.single_thread ? 1U : 0U;
+        raw.snapshots_on_demand = options.snapshots_on_demand ? 1U : 0U;
         // A library before 0.1.8 refuses the options unless this field is zero, and an empty vector
         // may have a pointer.
         if (const auto &ids = options.preferred_leaders; !ids.empty())
@@ -155,7 +160,7 @@ public:
         if (machine == nullptr) return error(RAFTCORE_ERR_NULL);
         detail::check_durable_functions(*machine);
         auto adapter = std::make_unique<detail::machine_adapter>(machine);
-        const raftcore_state_machine table = detail::machine_adapter::table(adapter.get());
+        const raftcore_state_machine table = detail::table_for(*machine, adapter.get());
         // Give up ownership of the adapter: the C library frees it, even if opening the group
         // fails.
         static_cast<void>(adapter.release());
@@ -178,7 +183,7 @@ public:
             if (wanted[i].machine == nullptr) return error(RAFTCORE_ERR_NULL);
             detail::check_durable_functions(*wanted[i].machine);
             adapters[i] = std::make_unique<detail::machine_adapter>(wanted[i].machine);
-            tables[i] = detail::machine_adapter::table(adapters[i].get());
+            tables[i] = detail::table_for(*wanted[i].machine, adapters[i].get());
             members[i] = detail::addresses(wanted[i].members);
             items[i].id = wanted[i].id;
             items[i].machine = &tables[i];

@@ -1,4 +1,4 @@
-/// Warnings about state machines that compile, but do not behave as their author expects. Part of
+/// Checks for state machines that compile, but do not behave as their author expects. Part of
 /// raftcore_host.hpp.
 #ifndef RAFTCORE_MACHINE_CHECKS_HPP
 #define RAFTCORE_MACHINE_CHECKS_HPP
@@ -135,6 +135,24 @@ inline void check_durable_functions(const state_machine &machine) noexcept
         std::fputs("raftcore: the state machine says that it is durable, but has no persist and "
                    "no persisted: override both\n",
                    stderr);
+}
+
+/// The value of raftcore_state_machine::reserved that reports an inherited `persist` or
+/// `persisted`. It is private to this file and raft-ffi/src/host/machine.rs.
+inline constexpr uint32_t half_durable = 0x48414c46;
+
+/// Returns the callbacks with which a host runs `machine`. No start can continue from the database
+/// of a class that inherits `persist` or `persisted`, so the host must keep whole snapshots of it.
+/// This finds the same classes as check_durable_functions.
+inline raftcore_state_machine table_for(const state_machine &machine, machine_adapter *adapter)
+{
+    raftcore_state_machine table = machine_adapter::table(adapter);
+    // A shared library before 0.1.9 refuses the value, and has only whole snapshots.
+    if (has_plain_tables && table.persist != nullptr && raftcore_version_number() >= 1009 &&
+        (kind_in(machine, &state_machine::persist) == function_kind::inherited ||
+         kind_in(machine, &state_machine::persisted) == function_kind::inherited))
+        table.reserved = half_durable;
+    return table;
 }
 
 #define RAFTCORE_CHECK_FUNCTION(name) \

@@ -12,7 +12,7 @@
 #define RAFTCORE_HOST_OPTIONS_INIT \
     {sizeof(raftcore_host_options), 0, NULL, 0, NULL, NULL, 0, 0, 0, 0, 0, 0, 0, 0, 0, NULL, NULL, \
      NULL, 0, 0, NULL, NULL, NULL, 0, 0, NULL RAFTCORE_UNUSED, RAFTCORE_SLICE_INIT, 0, 0, 0, 0, \
-     0, 0, 0, 0, 0, RAFTCORE_IDS_INIT}
+     0, 0, 0, 0, 0, RAFTCORE_IDS_INIT, 0, 0}
 #define RAFTCORE_NEW_GROUP_INIT {0, NULL, NULL, 0 RAFTCORE_UNUSED}
 #define RAFTCORE_SIMULATION_OPTIONS_INIT \
     {sizeof(raftcore_simulation_options), NULL, NULL, NULL, 0, 0, 0}

@@ -176,7 +176,7 @@ fn host_layouts() -> Vec<Layout> {
             #[cfg(target_arch = "arm")] unused,
             metadata, request_window_ms, max_request_bytes, persist_interval_ms, balance_leaders,
             disable_control, reserved3, single_thread, reserved4, verify_interval_ms,
-            preferred_leaders,
+            preferred_leaders, snapshots_on_demand, reserved5,
         }
         raftcore_new_group {
             id, machine, members, member_count,

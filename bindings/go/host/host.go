@@ -117,6 +117,11 @@ type Options struct {
 	// there. With a library before 0.1.8, [Open] fails unless the list is empty. Default: no host
 	// is preferred.
 	PreferredLeaders []uint64
+	// SnapshotsOnDemand makes the host save a [Durable] state machine only for a member that needs
+	// a snapshot, for a backup, and for [Group.Snapshot]. The log is then compacted after Persist
+	// alone, so the data folder cannot rebuild a lost database. Releases up to 0.1.8 refuse a
+	// database that was used with this option. With their library, [Open] fails if it is set.
+	SnapshotsOnDemand bool
 }
 
 // FirstStart selects what a host does when it opens a group for the first time, that is, when its
@@ -185,7 +190,8 @@ func Open(path string, options Options) (*Host, error) {
 		PersistInterval: options.PersistInterval, RequestWindow: options.RequestWindow,
 		MaxRequestBytes: options.MaxRequestBytes, DisableControl: options.DisableControl,
 		SingleThread: options.SingleThread, VerifyInterval: options.VerifyInterval,
-		PreferredLeaders: options.PreferredLeaders, Logger: logger,
+		PreferredLeaders: options.PreferredLeaders, SnapshotsOnDemand: options.SnapshotsOnDemand,
+		Logger: logger,
 		OnEvent: func(raw capi.Event) {
 			event := Event(raw)
 			event.log(logger)

@@ -266,6 +266,10 @@ impl raftcore_state_machine {
     };
 }
 
+/// The value of `reserved` by which the C++ wrapper reports a class that inherits `persist` or
+/// `persisted`. It is private to this file and include/raftcore/machine_checks.hpp.
+const HALF_DURABLE: u32 = 0x4841_4c46;
+
 /// Adapts the program's C callbacks to the host's state machine trait.
 pub(super) struct Machine {
     table: raftcore_state_machine,
@@ -286,7 +290,9 @@ impl Machine {
         let table = unsafe { sized::read(table, "machine", raftcore_state_machine::EMPTY) }?;
         // From here on, dropping `machine` calls the finalizer, also on every error path.
         let machine = Self { table, has_freeze_failed: Cell::new(false) };
-        sized::reserved(table.reserved)?;
+        if table.reserved != HALF_DURABLE {
+            sized::reserved(table.reserved)?;
+        }
         let makes_copies = table.freeze.is_some() || table.freeze_digest.is_some();
         let has_frozen_functions = table.save_frozen.is_some() && table.free_frozen.is_some();
         let missing = [
@@ -534,6 +540,10 @@ impl StateMachine for Machine {
         // `raftcore_state_machine`.
         unsafe { write_with("persisted", self.table.persisted, self.table.user_data, &mut mark) }?;
         Ok(Some(mark).filter(|mark| !mark.is_empty()))
+    }
+
+    fn may_be_durable(&self) -> bool {
+        self.table.persist.is_some() && self.table.reserved != HALF_DURABLE
     }
 }
 

@@ -160,6 +160,13 @@ pub struct raftcore_host_options {
     /// copies the ids. It fails if one is 0 or at least 2^63, or if items is NULL and count is not
     /// 0. Default RAFTCORE_IDS_INIT: no host is preferred.
     pub preferred_leaders: raftcore_ids,
+    /// If 1, the state of a state machine with persist and persisted is saved only for a member
+    /// that needs a snapshot, for a backup, and for raftcore_group_snapshot. The log is then
+    /// compacted after persist alone, so the data folder cannot rebuild a lost database. Releases
+    /// up to 0.1.8 refuse a database that was used with this option. Since 0.1.9.
+    pub snapshots_on_demand: u32,
+    /// Reserved; must be zero.
+    pub reserved5: u32,
 }
 
 sized!(raftcore_host_options since first_start);
@@ -205,6 +212,8 @@ impl raftcore_host_options {
         reserved4: 0,
         verify_interval_ms: 0,
         preferred_leaders: raftcore_ids::of(&[]),
+        snapshots_on_demand: 0,
+        reserved5: 0,
     };
 }
 
@@ -304,6 +313,8 @@ pub(super) unsafe fn read(options: *const raftcore_host_options) -> Result<Optio
         options.verify_interval = Some(Duration::from_millis(given.verify_interval_ms));
     }
     options.balance_leaders = sized::switch(given.balance_leaders, "options->balance_leaders")?;
+    options.snapshots_on_demand =
+        sized::switch(given.snapshots_on_demand, "options->snapshots_on_demand")?;
     options.control = !sized::switch(given.disable_control, "options->disable_control")?;
     set(&mut options.max_request_bytes, given.max_request_bytes, "max_request_bytes")?;
     set(&mut options.snapshot_bytes, given.snapshot_bytes, "snapshot_bytes")?;
@@ -316,10 +327,9 @@ pub(super) unsafe fn read(options: *const raftcore_host_options) -> Result<Optio
     set(&mut options.log.memory_bytes, given.memory_bytes, "memory_bytes")?;
     options.allow_unencrypted_network =
         sized::switch(given.allow_unencrypted_network, "options->allow_unencrypted_network")?;
-    sized::reserved(given.reserved)?;
-    sized::reserved(given.reserved2)?;
-    sized::reserved(given.reserved3)?;
-    sized::reserved(given.reserved4)?;
+    [given.reserved, given.reserved2, given.reserved3, given.reserved4, given.reserved5]
+        .into_iter()
+        .try_for_each(sized::reserved)?;
     choose_threads(&given, &mut options)?;
     options.first_start = match given.first_start {
         RAFTCORE_FIRST_START_AUTO => FirstStart::Auto,

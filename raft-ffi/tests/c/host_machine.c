@@ -230,11 +230,56 @@ static void persisted_commands_are_not_applied_again(void)
     CHECK_EQ(durable.list.restores, 0);
 }
 
+static void count_stubs(void *user_data, const raftcore_event *event)
+{
+    if (strstr(event->text, "made as a stub") != NULL)
+        __atomic_add_fetch((int *)user_data, 1, __ATOMIC_SEQ_CST);
+}
+
+static raftcore_host *on_demand(int *stubs)
+{
+    static const raftcore_address self = {1, "127.0.0.1:0"};
+    raftcore_host_options options = options_of(1, &self, 1);
+    options.snapshot_entries = 10;
+    options.snapshots_on_demand = 1;
+    options.on_event = count_stubs;
+    options.event_user_data = stubs;
+    raftcore_host *host = NULL;
+    OK(raftcore_host_open(folder_of(4), &options, &host, &error));
+    return host;
+}
+
+static void stubs_need_no_save_and_cannot_rebuild_a_lost_database(void)
+{
+    static struct durable durable, lost;
+    static int stubs;
+    raftcore_state_machine machine = machine_of(&durable.list);
+    machine.persist = persist;
+    machine.persisted = persisted;
+    raftcore_group *group = NULL;
+    for (int start = 1; start <= 2; start++) {
+        raftcore_host *host = on_demand(&stubs);
+        OK(raftcore_group_open(host, 1, &machine, &group, &error));
+        for (int i = 0; i < 30; i++) OK(raftcore_group_propose(group, "x", 1, 0, NULL, &error));
+        WAIT_FOR(__atomic_load_n(&stubs, __ATOMIC_SEQ_CST) >= start);
+        close_host(host, group);
+    }
+    CHECK_EQ(durable.list.commands, 60);
+    CHECK_EQ(durable.list.saves, 0);
+    raftcore_host *host = on_demand(&stubs);
+    raftcore_error why = {.struct_size = sizeof why};
+    machine.user_data = &lost;
+    CHECK_EQ(raftcore_group_open(host, 1, &machine, &group, &why), RAFTCORE_ERR_CANNOT_CONTINUE);
+    CHECK(strstr(why.message, "database is empty or too old") != NULL);
+    OK(raftcore_host_close(host, &error));
+}
+
 int main(void)
 {
     snapshot_restores_the_state();
     commands_come_in_batches();
     frozen_copy_is_saved_instead_of_the_state();
     persisted_commands_are_not_applied_again();
+    stubs_need_no_save_and_cannot_rebuild_a_lost_database();
     return 0;
 }

@@ -262,6 +262,8 @@ static void options_are_checked(void)
     OPEN(options.reserved2 = 1, RAFTCORE_ERR_ENUM);
     OPEN(options.reserved3 = 1, RAFTCORE_ERR_ENUM);
     OPEN(options.reserved4 = 1, RAFTCORE_ERR_ENUM);
+    OPEN(options.reserved5 = 1, RAFTCORE_ERR_ENUM);
+    OPEN(options.snapshots_on_demand = 2, RAFTCORE_ERR_ENUM);
     OPEN(options.single_thread = 3, RAFTCORE_ERR_ENUM);
     OPEN(options.disable_control = 2, RAFTCORE_ERR_ENUM);
     OPEN(options.first_start = 3, RAFTCORE_ERR_ENUM);

@@ -653,7 +653,7 @@
         <var-decl name='commit' type-id='type-id-9' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_host_options' size-in-bits='2112' is-struct='yes' visibility='default' id='type-id-52'>
+    <class-decl name='raftcore_host_options' size-in-bits='2176' is-struct='yes' visibility='default' id='type-id-52'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -764,6 +764,12 @@
       </data-member>
       <data-member access='public' layout-offset-in-bits='1984'>
         <var-decl name='preferred_leaders' type-id='type-id-16' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='2112'>
+        <var-decl name='snapshots_on_demand' type-id='type-id-14' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='2144'>
+        <var-decl name='reserved5' type-id='type-id-14' visibility='default'/>
       </data-member>
     </class-decl>
     <class-decl name='raftcore_ids' size-in-bits='128' is-struct='yes' visibility='default' id='type-id-56'>

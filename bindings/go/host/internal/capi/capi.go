@@ -130,7 +130,7 @@ type Options struct {
 	MaxWaitingBytes, SegmentBytes, ReserveBytes, MemoryBytes uint64
 	TLSAuthority, TLSCertificate, TLSKey                     string
 	AllowUnencryptedNetwork, BalanceLeaders, DisableControl  bool
-	SingleThread                                             bool
+	SingleThread, SnapshotsOnDemand                          bool
 	Metadata                                                 string
 	PersistInterval, RequestWindow, VerifyInterval           time.Duration
 	MaxRequestBytes                                          uint64
@@ -331,6 +331,7 @@ func Open(path string, o Options) (*Host, error) {
 		max_request_bytes:   C.uint64_t(o.MaxRequestBytes),
 		verify_interval_ms:  C.uint64_t(roundedUp(o.VerifyInterval)),
 		preferred_leaders:   memory.ids(o.PreferredLeaders),
+		snapshots_on_demand: flag(o.SnapshotsOnDemand),
 	}
 	options.struct_size = C.size_t(unsafe.Sizeof(options))
 	// The library frees the cgo handle of OnEvent, even if opening the host fails.
