@@ -80,6 +80,7 @@ class _Options(TypedDict, total=False):
     snapshot_bytes: int | None
     snapshot_entries: int | None
     snapshot_bytes_per_second: int | None
+    snapshots_on_demand: bool
     max_waiting_bytes: int | None
     balance_leaders: bool
     preferred_leaders: Iterable[int] | None

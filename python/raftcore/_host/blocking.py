@@ -113,6 +113,11 @@ class Host:
     interval in seconds, and warns of members that differ. Without it, only a small
     `raftcore.sqlite.Database` is checked, each minute. `math.inf` turns all checks off.
 
+    With `snapshots_on_demand`, a state machine with `persist` and `persisted` is saved only for a
+    member that needs a snapshot, for a backup, and for `Group.snapshot`. The data folder then
+    cannot rebuild a lost database, and releases up to 0.1.8 refuse that database. Such a host
+    refuses a `raftcore.sqlite.Database` with UsageError.
+
     With `single_thread`, the same thread runs all state machines and read functions until the host
     closes. They can then share objects and use `threading.local`, but a slow call delays all
     groups. Other threads still run `on_event`, and the functions returned by `freeze` and
@@ -145,6 +150,7 @@ class Host:
         snapshot_bytes: int | None = None,
         snapshot_entries: int | None = None,
         snapshot_bytes_per_second: int | None = None,
+        snapshots_on_demand: bool = False,
         max_waiting_bytes: int | None = None,
         balance_leaders: bool = False,
         preferred_leaders: Iterable[int] | None = None,
@@ -180,7 +186,7 @@ class Host:
                     '"Several workers in Python" in the guide (docs/src/host-workers.md)',
                 )
             raise
-        self._openings = Openings(self._native)
+        self._openings = Openings(self._native, snapshots_on_demand=snapshots_on_demand)
         open_hosts.add(self._native)
 
     @property

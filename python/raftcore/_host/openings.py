@@ -55,12 +55,23 @@ def check_arguments(machines: object, members: object) -> None:
             )
 
 
+def _check_is_not_sqlite(group: int, machine: StateMachine) -> None:
+    if machine._raftcore_is_sqlite:
+        raise UsageError(
+            f"group {group}: a raftcore.sqlite.Database cannot run on a host with "
+            "`snapshots_on_demand`, because it repairs its file by rebuilding it from a snapshot, "
+            "which such a host does not keep: open the host without that option, or open this "
+            "group on another host"
+        )
+
+
 class Openings:
     """Tracks calls of `Host.groups` that were interrupted. The groups of such a call continue to
     open in the background."""
 
-    def __init__(self, host: _Host) -> None:
+    def __init__(self, host: _Host, *, snapshots_on_demand: bool) -> None:
         self._host = host
+        self._snapshots_on_demand = snapshots_on_demand
         self._abandoned: dict[_Opening, _Machines] = {}
         # For each group, how many calls have opened it or are opening it.
         self._counts: dict[int, int] = {}
@@ -92,8 +103,10 @@ class Openings:
         members = members or {}
         if unknown := [id for id in members if id not in machines]:
             raise UsageError(f"`members` names the groups {unknown}, which are not in `machines`")
-        for machine in machines.values():
+        for id, machine in machines.items():
             check(machine)
+            if self._snapshots_on_demand:
+                _check_is_not_sqlite(id, machine)
             if isinstance(machine, ReplicatedObject):
                 machine._check()
         claimed: list[StateMachine] = []

@@ -196,6 +196,12 @@ def overrides(machine: StateMachine, name: str, base: type = StateMachine) -> bo
     return getattr(type(machine), name) is not getattr(base, name) or name in vars(machine)
 
 
+def may_be_durable(machine: StateMachine) -> bool:
+    """Whether a start can continue from the state machine's database, so that a stub may replace
+    its snapshot."""
+    return overrides(machine, "persist") and overrides(machine, "persisted")
+
+
 def supported_version(machine: StateMachine) -> int:
     """Return the result of `machine.machine_version()`, or 1 if that is not a valid version. An
     invalid version is tolerated because an application that predates this method may use the name

@@ -64,6 +64,8 @@ pub(super) struct Machine {
     is_busy: bool,
     has_timers: bool,
     has_freeze_digest: bool,
+    /// Whether the program overrides both `persist` and `persisted`.
+    may_be_durable: bool,
     is_sqlite: bool,
     /// For an SQLite database: whether it asks for checks on a host without `verify_interval`.
     pub(super) verifies_by_default: Option<Arc<binding::Wish>>,
@@ -104,6 +106,7 @@ impl Machine {
         let apply = ForkSafe::new(apply.unbind());
         let has_timers = in_python(object.py(), "has_timers", object)?.is_truthy()?;
         let has_freeze_digest = in_python(object.py(), "has_freeze_digest", object)?.is_truthy()?;
+        let may_be_durable = in_python(object.py(), "may_be_durable", object)?.is_truthy()?;
         let supported = in_python(object.py(), "supported_version", object)?.extract()?;
         shared.values.use_codec_of(object)?;
         shared.set_object(Some(object.clone().unbind()));
@@ -118,6 +121,7 @@ impl Machine {
             is_busy: false,
             has_timers,
             has_freeze_digest,
+            may_be_durable,
             is_sqlite,
             verifies_by_default: is_sqlite.then(Arc::default),
             requests_persist: Cell::new(false),
@@ -432,6 +436,10 @@ impl StateMachine for Machine {
         })?;
         self.deadline = deadline;
         Ok(mark)
+    }
+
+    fn may_be_durable(&self) -> bool {
+        self.may_be_durable
     }
 
     fn machine_version(&self) -> u32 {

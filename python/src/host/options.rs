@@ -111,6 +111,7 @@ pub(super) fn set_options(options: &mut Options, given: &Bound<'_, PyDict>) -> P
             "snapshot_bytes" => options.snapshot_bytes = number(name, value)?,
             "snapshot_entries" => options.snapshot_entries = number(name, value)?,
             "snapshot_bytes_per_second" => options.snapshot_bytes_per_second = number(name, value)?,
+            "snapshots_on_demand" => options.snapshots_on_demand = argument(name, "a bool", value)?,
             "max_waiting_bytes" => options.max_waiting_bytes = number(name, value)?,
             "balance_leaders" => options.balance_leaders = argument(name, "a bool", value)?,
             "preferred_leaders" => options.preferred_leaders = host_ids(name, value)?,

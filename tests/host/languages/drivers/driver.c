@@ -204,6 +204,7 @@ static void set_option(raftcore_host_options *options, raftcore_address *members
     SET(persist_interval_ms, NUMBER(value))
     SET(verify_interval_ms, NUMBER(value))
     SET(balance_leaders, NUMBER(value))
+    SET(snapshots_on_demand, NUMBER(value))
     SET(single_thread, NUMBER(value))
     SET(on_event, print_event)
     unknown(name);

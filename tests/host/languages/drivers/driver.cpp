@@ -93,6 +93,7 @@ static void set_option(raftcore::host_options &options, const std::string &name,
     SET(metadata, value)
     SET(max_request_bytes, number)
     SET(balance_leaders, number == 1)
+    SET(snapshots_on_demand, number == 1)
     SET(single_thread, number == 1)
     SET(control, number == 1)
     SET(on_event, [](const raftcore::event &it) { std::fprintf(stderr, "event: %s\n", it.text); })

@@ -80,7 +80,7 @@ def options_of(words: list[str]) -> dict[str, Any]:
             options[name] = lambda event: sys.stderr.write(f"event: {event}\n")
         elif name.startswith("tls_"):
             tls[name.removeprefix("tls_")] = value
-        elif name.startswith(("allow_", "balance_", "control", "single_")):
+        elif name.startswith(("allow_", "balance_", "control", "single_", "snapshots_")):
             options[name] = value == "1"
         elif name.endswith("_ms"):
             options[name.removesuffix("_ms")] = int(value) / 1000

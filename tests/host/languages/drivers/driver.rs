@@ -124,6 +124,7 @@ fn set_option(options: &mut Options, name: &str, value: &str) {
         }
         ("balance_leaders", "1") => options.balance_leaders = true,
         ("preferred_leaders", _) => options.preferred_leaders.push(number(value)),
+        ("snapshots_on_demand", "1") => options.snapshots_on_demand = true,
         ("single_thread", "1") => options.single_thread = true,
         ("control", "0") => options.control = false,
         ("on_event", "1") => options.on_event = Some(Arc::new(|event| eprintln!("event: {event}"))),
