@@ -3,20 +3,24 @@
 // Run `store 1`, `store 2` and `store 3` in the same directory to form the group. Then type
 // `put KEY VALUE`, `get KEY`, `delete KEY`, `increment KEY` or `verify`. To add a fourth member,
 // run `store 4`, and then `raftcore members add store-1/log 4 127.0.0.1:7104 --wait`.
+//
+// With `store ID --snapshots-on-demand`, the host copies the database only for a member that needs
+// it, and for a backup. The folder `log` stays small, but cannot rebuild a lost database.
 #include "store.hpp"
 
+#include <cstdio>
 #include <cstdlib>
 #include <iostream>
 #include <stdexcept>
 
-using namespace std::chrono_literals;
+using namespace std::literals;
 
 namespace {
 
 uint64_t parse_id(std::string_view text)
 {
     if (text.size() != 1 || text[0] < '1' || text[0] > '9')
-        throw std::invalid_argument("usage: store ID, with an ID from 1 to 9");
+        throw std::invalid_argument("usage: store ID [--snapshots-on-demand], with an ID from 1 to 9");
     return static_cast<uint64_t>(text[0] - '0');
 }
 
@@ -52,7 +56,8 @@ int main(int argc, char **argv)
 try {
     std::ios::sync_with_stdio(false); // reads long values several times faster
     raftcore::host_options options;
-    options.id = parse_id(argc == 2 ? argv[1] : "");
+    options.snapshots_on_demand = argc == 3 && argv[2] == "--snapshots-on-demand"sv;
+    options.id = parse_id(argc == 2 || options.snapshots_on_demand ? argv[1] : "");
     // These hosts found the group. A host with another id waits until it is added.
     options.members = {{1, address_of(1)}, {2, address_of(2)}, {3, address_of(3)}};
     options.listen = address_of(options.id);
@@ -60,6 +65,8 @@ try {
     options.persist_interval = 1s;
     // Commands wait while a check reads the whole database, so checks are rare.
     options.verify_interval = 10min;
+    // By default the host prints little more than warnings. This also shows each snapshot.
+    options.on_event = [](const raftcore::event &it) { std::fprintf(stderr, "%s\n", it.text); };
 
     // The log and the database belong together: move or delete only their common parent folder.
     const std::string folder = "store-" + std::to_string(options.id);

@@ -58,6 +58,8 @@ class InTheKit(unittest.TestCase):
 
 
 class StoreTest(ClusterTest):
+    flags: tuple[str, ...] = ()
+
     def setUp(self) -> None:
         self.start(*FOUNDERS)
 
@@ -69,7 +71,7 @@ class StoreTest(ClusterTest):
 
     def start(self, *ids: int) -> None:
         for id in ids:
-            self.cluster.start(id, STORE, id, env={"HOLD": f"hold-{id}"})
+            self.cluster.start(id, STORE, id, *self.flags, env={"HOLD": f"hold-{id}"})
 
     def tool(self, *arguments: object) -> Process:
         """Starts the tool `raftcore`."""
@@ -302,6 +304,46 @@ class Snapshots(StoreTest):
             peak = int(re.findall(r"VmHWM:\s*(\d+) kB", status)[0]) << 10
             print(f"a state of {size // MIB} MiB was restored in {peak // MIB} MiB of memory")
             self.assertLess(peak, size // 2)
+
+
+class WithoutFlags(StoreTest):
+    def test_a_periodic_snapshot_is_whole(self) -> None:
+        self.fill(72 * MIB)
+        wait_until("a snapshot", lambda: "snapshot at entry" in self.cluster.log(1))
+        self.assertRegex(self.cluster.log(1), r"made, \d{8} bytes")
+
+    def test_an_unknown_flag_is_refused(self) -> None:
+        self.cluster.start(4, STORE, 4, "--snapshots")
+        self.assertEqual(self.cluster.stop(4), [1])
+        self.assertIn("usage: store ID [--snapshots-on-demand]", self.cluster.log(4))
+
+
+class OnDemand(StoreTest):
+    flags = ("--snapshots-on-demand",)
+
+    def fill_until_stubs(self, count: int) -> None:
+        self.fill((count * 64 + 8) * MIB)
+        log = self.cluster.log
+        wait_until("stubs", lambda: all(log(id).count("as a stub") >= count for id in FOUNDERS))
+
+    def test_only_a_new_member_causes_a_whole_snapshot(self) -> None:
+        self.fill_until_stubs(2)
+        self.cluster.kill(2)
+        self.start(2)
+        self.assertEqual(self.cluster[2].call("get key-0"), value_of(0))
+        self.assertNotIn("made, ", self.cluster.log())
+        self.start(4)
+        self.operate("members", "add", "store-1/log", 4, "127.0.0.1:7104", "--wait")
+        self.check_members_agree()
+        self.assertEqual(self.cluster.log(4).count("received, "), 1)
+
+    def test_a_lost_database_stops_its_member(self) -> None:
+        self.fill_until_stubs(1)
+        self.assertEqual(self.cluster.stop(2), [0])
+        shutil.rmtree(self.cluster.folder / "store-2/rocksdb")
+        self.start(2)
+        self.assertEqual(self.cluster.stop(2), [1])
+        self.assertIn("database is empty or too old", self.cluster.log(2))
 
 
 if __name__ == "__main__":
