@@ -87,11 +87,13 @@ class Peaks:
         self.disk = 0
         """The most space that all members had at the same time."""
 
-    def sample(self) -> None:
+    def sample(self) -> dict[Path, Usage]:
+        """Returns the current usage of each member."""
         now = {folder: usage_of(pid, folder) for folder, pid in self.pids.copy().items()}
         for folder, usage in now.items():
             self.of_member[folder] = Usage(*map(max, self.of_member[folder], usage))
         self.disk = max(self.disk, sum(one.host_folder + one.database for one in now.values()))
+        return now
 
 
 def timed_sync(file: int) -> float:

@@ -9,9 +9,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from large_meters import SAMPLE_SECONDS, SYNC_PAUSE_SECONDS, Peaks, Usage, repeating, timed_sync
-from large_store import FIRST, JOINER, VALUE_BYTES, Build, Store
+from large_store import FIRST, JOINER, TRANSFER, VALUE_BYTES, Build, Store
 from members import MemberError
-from processes import PATIENCE_SECONDS, Cluster
+from processes import PATIENCE_SECONDS, Cluster, Process
 
 MB, GB = 10**6, 10**9
 DESCRIPTOR_BOUND = 64
@@ -35,6 +35,8 @@ class Phase:
     writes: list[float] = field(default_factory=list)
     """The seconds that each write took."""
     longest_sync: float = 0
+    host_folder: int = 0
+    """The peak of the first member's host folder, in bytes."""
 
 
 @dataclass
@@ -46,10 +48,24 @@ class Result:
     first: Usage
     joiner: Usage
     disk: int
+    steady_folder: int = 0
+    """The peak of the first member's host folder between the filling and the join."""
+    transfers: int = 0
+    is_on_demand: bool = False
+    backup_seconds: float | None = None
+    restore_seconds: float | None = None
+
+    @property
+    def name(self) -> str:
+        return name_of(self.size, is_on_demand=self.is_on_demand)
 
     @property
     def host_descriptors(self) -> int:
         return max(self.first.host_descriptors, self.joiner.host_descriptors)
+
+
+def name_of(size: int, *, is_on_demand: bool) -> str:
+    return f"{size / GB:g} GB" + (" on demand" if is_on_demand else "")
 
 
 def disk_budget(size: int) -> int:
@@ -67,20 +83,23 @@ def check_free_disk(folder: Path, size: int) -> None:
 
 
 class Trial:
-    """The run at one size. `rate` is that of the writes, in bytes a second."""
+    """The run at one size, with whole snapshots. `rate` is that of the writes, in bytes a
+    second."""
+
+    is_on_demand = False
 
     def __init__(self, cluster: Cluster, build: Build, size: int, rate: float) -> None:
         self.size, self.rate = size, rate
-        self.store = Store(cluster, build, keys=size // VALUE_BYTES)
-        # The phases write the state three to five times.
-        self.deadline = time.monotonic() + PATIENCE_SECONDS + 10 * size / rate
-        self.phases: list[Phase] = []
+        self.store = Store(cluster, build, size // VALUE_BYTES, is_on_demand=self.is_on_demand)
+        # The phases write the state up to five times, and a gigabyte at most for the stubs.
+        self.deadline = time.monotonic() + PATIENCE_SECONDS + (10 * size + 2 * GB) / rate
+        self.phases: dict[str, Phase] = {}
         self.current: Phase | None = None
         self.peaks = Peaks()
         self.sync_file = cluster.enter_context((cluster.folder / "syncs").open("wb")).fileno()
         timed_sync(self.sync_file)  # allocates the block
         self.meters = [
-            cluster.enter_context(repeating(self.peaks.sample, SAMPLE_SECONDS)),
+            cluster.enter_context(repeating(self.sample, SAMPLE_SECONDS)),
             cluster.enter_context(repeating(self.sync, SYNC_PAUSE_SECONDS)),
         ]
 
@@ -90,6 +109,28 @@ class Trial:
         store.remove_other_founders()
         with self.phase("filling"):
             self.write(store.keys)
+        open_seconds = self.overwrite_and_kill()
+        _, *overwrites = self.phases.values()
+        with self.phase("join"):
+            join_seconds = self.join()
+        self.after_join()
+        self.check(store.latest_writes())
+        return Result(
+            size=self.size,
+            phases=list(self.phases.values()),
+            open_seconds=open_seconds,
+            join_seconds=join_seconds,
+            first=self.peaks.of_member[store.folder(FIRST)],
+            joiner=self.peaks.of_member[store.folder(JOINER)],
+            disk=self.peaks.disk,
+            steady_folder=max(phase.host_folder for phase in overwrites),
+            transfers=store.count(JOINER, TRANSFER),
+            is_on_demand=self.is_on_demand,
+        )
+
+    def overwrite_and_kill(self) -> float:
+        """Returns the seconds to open after the kill."""
+        store = self.store
         with self.phase("first snapshot"):
             # A snapshot that has already begun lacks a part of the state.
             first = self.write_until_snapshot_after(max(store.snapshots(), default=0))
@@ -98,18 +139,13 @@ class Trial:
         open_seconds = self.kill_and_open()
         with self.phase("second snapshot"):
             self.write_until_snapshot_after(first)
-        with self.phase("join"):
-            join_seconds = self.join()
-        self.check(store.latest_writes())
-        return Result(
-            size=self.size,
-            phases=self.phases,
-            open_seconds=open_seconds,
-            join_seconds=join_seconds,
-            first=self.peaks.of_member[store.folder(FIRST)],
-            joiner=self.peaks.of_member[store.folder(JOINER)],
-            disk=self.peaks.disk,
-        )
+        return open_seconds
+
+    def add_joiner(self) -> None:
+        self.write_until_exit(self.store.start_adding_joiner())
+
+    def after_join(self) -> None:
+        """A subclass adds its phases with two members here."""
 
     def start(self, id: int) -> None:
         self.peaks.pids[self.store.folder(id)] = self.store.start(id).pid
@@ -133,31 +169,29 @@ class Trial:
         return seconds
 
     def join(self) -> float:
-        """Returns the seconds until the new member votes."""
+        """Returns the seconds until the new member has caught up."""
         began = time.monotonic()
         self.start(JOINER)
-        tool = self.store.start_adding_joiner()
-        self.write_until(lambda: tool.poll() is not None)
-        if tool.returncode:
-            raise MemberError(f"`raftcore members add` exited with {tool.returncode}")
+        self.add_joiner()
         seconds = time.monotonic() - began
         self.write_during_deletions()
         return seconds
 
     @contextmanager
     def phase(self, name: str) -> Iterator[None]:
-        self.current = phase = Phase(name)
-        self.phases.append(phase)
+        """Starts a phase, or continues the one with this name."""
+        self.current = phase = self.phases.setdefault(name, Phase(name))
         began = time.monotonic()
         try:
             yield
         finally:
             self.current = None
-            phase.seconds = time.monotonic() - began
+            phase.seconds += time.monotonic() - began
             # After a failure, these lines are the only figures.
             descriptors = self.peaks.of_member[self.store.folder(FIRST)].host_descriptors
+            run = name_of(self.size, is_on_demand=self.is_on_demand)
             print(
-                f"{self.size / GB:g} GB, {name}: {phase.seconds:.0f} s, longest write "
+                f"{run}, {name}: {phase.seconds:.0f} s, longest write "
                 f"{max(phase.writes, default=0):.2f} s; peaks so far: {self.peaks.disk / GB:.1f} "
                 f"GB of disk, {descriptors} descriptors in the host's folder",
                 flush=True,
@@ -181,6 +215,18 @@ class Trial:
         while not is_done():
             self.write(WRITES_PER_POLL)
 
+    def write_until_exit(self, tool: Process) -> None:
+        self.write_until(lambda: tool.poll() is not None)
+        self.wait_for_exit(tool)
+
+    def wait_for_exit(self, tool: Process) -> None:
+        """Fails unless the tool succeeds."""
+        while tool.poll() is None:
+            self.check_limits()
+            time.sleep(SAMPLE_SECONDS)
+        if tool.returncode:
+            raise MemberError(f"{tool.args!r} exited with {tool.returncode}")
+
     def write_during_deletions(self) -> None:
         """Writes a tenth of the state, so that a phase includes the deletions that it causes."""
         self.write(self.store.keys // 10)
@@ -189,6 +235,12 @@ class Trial:
         for write in writes:
             self.check_limits()
             self.store.check(write)
+
+    def sample(self) -> None:
+        phase = self.current
+        first = self.peaks.sample().get(self.store.folder(FIRST))
+        if phase and first:
+            phase.host_folder = max(phase.host_folder, first.host_folder)
 
     def sync(self) -> None:
         phase = self.current
@@ -208,9 +260,9 @@ class Trial:
                 meter.result()
 
 
-def measure(build: Build, parent: Path, size: int, rate: float) -> Result:
+def measure(kind: type[Trial], build: Build, parent: Path, size: int, rate: float) -> Result:
     """Runs all phases in a new folder in `parent`. Ends the processes and deletes that folder,
     whatever happens."""
     check_free_disk(parent, size)
     with Cluster(str(parent)) as cluster:
-        return Trial(cluster, build, size, rate).run()
+        return kind(cluster, build, size, rate).run()

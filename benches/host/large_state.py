@@ -1,13 +1,15 @@
 #!/usr/bin/env python3
 """Measures examples/host/store-rocksdb with a large state, under steady writes. One member goes
-through two snapshots and a kill, and a second one joins. benches/README.md describes the run.
+through snapshots and kills, and a second one joins. Each size runs without and with the option
+`snapshots_on_demand`. benches/README.md describes the run.
 
-    benches/host/large_state.py                   0.5 and 5 GB; needs 49 GB of free disk
+    benches/host/large_state.py                   1 and 5 GB; needs 49 GB of free disk
     benches/host/large_state.py --publish         the same, and writes benches/RESULTS-large.md
     benches/host/large_state.py 0.5 --prefix DIR  one size, on the library installed in DIR
 """
 
 import argparse
+import itertools
 import os
 import signal
 import sys
@@ -19,12 +21,13 @@ import builds  # first, because it extends the import path
 import large_page
 import large_phases
 import record
-from large_phases import DESCRIPTOR_BOUND, GB, MB, Result
+from large_on_demand import OnDemandTrial
+from large_phases import DESCRIPTOR_BOUND, GB, MB, Result, Trial
 from large_store import Build
 from members import MemberError
 from processes import OWN_NETWORK
 
-SIZES_GB = [0.5, 5.0]
+SIZES_GB = [1.0, 5.0]
 SMALLEST_GB, LARGEST_GB = 0.001, 5
 RATE_MB = 50
 PAGE = builds.ROOT / "benches/RESULTS-large.md"
@@ -75,13 +78,13 @@ def build_and_enter_own_network(prefix: Path | None) -> Build:
 
 
 def measure(build: Build, folder: Path, sizes: list[int], rate: float) -> list[Result]:
-    """Prints the tables of the sizes that were finished, also if a later one fails."""
+    """Prints the tables of the runs that were finished, also if a later one fails."""
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: large_phases.interrupted.set())
     results: list[Result] = []
     try:
-        for size in sizes:
-            results.append(large_phases.measure(build, folder, size, rate))
+        for kind, size in itertools.product((Trial, OnDemandTrial), sizes):
+            results.append(large_phases.measure(kind, build, folder, size, rate))
     except (MemberError, EOFError, TimeoutError, AssertionError) as error:
         # Ctrl-C also ends the members, which would be reported as their failure.
         reason = "interrupted" if large_phases.interrupted.is_set() else error
@@ -96,7 +99,7 @@ def check_descriptors(results: list[Result]) -> None:
     for result in results:
         if result.host_descriptors > DESCRIPTOR_BOUND:
             raise SystemExit(
-                f"large_state: at {result.size / GB:g} GB, a member had {result.host_descriptors} "
+                f"large_state: at {result.name}, a member had {result.host_descriptors} "
                 f"descriptors in its host's folder; the bound is {DESCRIPTOR_BOUND}"
             )
 

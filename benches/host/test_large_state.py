@@ -9,6 +9,7 @@ import signal
 import subprocess
 import unittest
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest import mock
@@ -20,6 +21,7 @@ import large_phases
 import large_state
 from built import INSTALLED
 from large_meters import Usage, usage_of
+from large_on_demand import OnDemandTrial
 from large_phases import DESCRIPTOR_BOUND, GB, MB, Phase, Result
 from large_store import FIRST, JOINER, Store, value_of
 from members import MemberError
@@ -81,6 +83,26 @@ class Checks(InAFolder):
         with self.assertRaisesRegex(MemberError, f"member {JOINER} lacks write 17"):
             Store(cluster, mock.Mock(), keys=10).check(17)
 
+    def test_a_second_transfer_for_the_join_fails_the_run(self) -> None:
+        trial = mock.MagicMock()
+        trial.store.count.return_value = 2
+        with self.assertRaisesRegex(MemberError, "the join took 2 transfers"):
+            OnDemandTrial.after_join(trial)
+
+    def test_a_transfer_after_the_absence_fails_the_run(self) -> None:
+        trial = mock.MagicMock()
+        trial.store.count.side_effect = [1, 2]
+        with self.assertRaisesRegex(MemberError, "needed a snapshot"):
+            OnDemandTrial.miss_writes(trial)
+
+    def test_the_tables_compare_only_the_sizes_on_demand(self) -> None:
+        whole = result_with(Usage())
+        small = replace(whole, is_on_demand=True, steady_folder=100, open_seconds=3)
+        large = replace(small, size=5 * GB, steady_folder=110, open_seconds=2)
+        tables = large_page.tables([whole, small, large])
+        self.assertIn("| 1 GB | 1 GB on demand | 5 GB on demand |", tables)
+        self.assertRegex(tables, r"(?s)is 10 % above the lowest .*and 50 % for the time to open")
+
     def test_the_page_names_the_machine_and_the_phase_of_the_longest_write(self) -> None:
         circumstances = {"date": "today", "commit": "0123456789", "machine": "a laptop"}
         numbers = {"tools": ["rustc", "cc"], "rocksdb": "7", "minutes": 9, "others": 0}
@@ -103,6 +125,9 @@ class SmallRun(InAFolder):
         printed = subprocess.check_output(command, text=True, timeout=2 * PATIENCE_SECONDS)
         for row in ("filling", "first snapshot", "until the kill", "second snapshot", "join"):
             self.assertIn(f"| {row} |", printed)
+        for row in ("overwrites", "back to stubs", "absence", "promotion"):
+            self.assertIn(f"| {row} |", printed)
+        self.assertRegex(printed, r"time to restore, s \|  \| \d")
         self.assertRegex(printed, r"peak descriptors in the host's folder \| [1-9]")
         self.assert_nothing_is_left()
 
