@@ -131,6 +131,12 @@ impl Clients {
         self.calls.values().filter(|call| (call.0, call.1) == (host, group)).count()
     }
 
+    pub(crate) fn is_backing_up(&self, host: usize, group: usize) -> bool {
+        self.calls
+            .values()
+            .any(|it| (it.0, it.1) == (host, group) && matches!(it.2, Call::Backup(_)))
+    }
+
     /// Records a call, and returns its number.
     fn begin(&mut self, host: usize, group: usize, call: Call, now: u64) -> u64 {
         self.last_call += 1;
@@ -195,9 +201,9 @@ impl Simulator {
     /// Starts an operation on a group. An operation that has no timeout in the public API gets no
     /// timeout in the simulation.
     pub(crate) fn begin(&mut self, host: usize, group: usize, call: Call, kind: OperationKind) {
-        use OperationKind::{Close, OpenSnapshot, Snapshot};
+        use OperationKind::{Close, OpenSnapshot, SnapshotFor};
         let deadline = match kind {
-            Close { .. } | Snapshot | OpenSnapshot(_) => Duration::MAX,
+            Close { .. } | SnapshotFor(_) | OpenSnapshot(_) => Duration::MAX,
             _ => self.deadline(host, self.plan.call_timeout()),
         };
         let call = self.clients.begin(host, group, call, self.world.now);
@@ -349,6 +355,9 @@ impl Simulator {
         match call {
             Call::Write { .. } => self.check_service(host, group, (Access::Write, began), &answer),
             Call::Read { .. } => self.check_service(host, group, (Access::Read, began), &answer),
+            Call::OpenGroup => {
+                self.check_opening(host, group, answer.as_ref().err().map(|it| &*it.reason));
+            }
             _ => {}
         }
         if let Some(command) = call.first_attempt().filter(|_| answer.is_ok()) {
@@ -389,6 +398,10 @@ impl Simulator {
                 );
             }
             (Call::Backup(call), Ok(_)) => self.clients.backup_steps.push(call),
+            (Call::Backup(_), Err(error)) => {
+                let is_replaced = error.reason.contains("is a stub");
+                check!(!is_replaced, "backup", "a stub has replaced a backup's snapshot: {error}");
+            }
             (Call::CloseGroup, Ok(_)) => self.clients.closed.push(group),
             (Call::Read { floor }, Ok(state)) => {
                 let (count, hash) = read_state(&state);

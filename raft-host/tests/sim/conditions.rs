@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use raftcore_host::engine::Job;
 use raftcore_host::testing::parts::{Conditions, End, MILLIS, SECONDS};
 
+use crate::operator::Moment;
 use crate::plan::Feature;
 use crate::simulator::{Event, Simulator};
 
@@ -19,6 +20,9 @@ impl Conditions for Simulator {
     }
 
     fn job_due(&mut self, host: usize, job: &Job, at: u64) -> u64 {
+        if self.hosts[host].power_cut.is_some() && format!("{job:?}").contains("SaveCopy") {
+            self.cut_power_at(host, Moment::Writing);
+        }
         if std::mem::take(&mut self.is_job_quick) {
             return at + 100;
         }

@@ -353,7 +353,7 @@ pub(crate) mod allowed {
     /// > host-repairs.md: A member stops when `apply` or `on_deadline` fails, and again after each
     /// > restart
     pub(crate) fn is_stopped_by_program(sim: &Simulator, host: usize, reason: &str) -> bool {
-        reason.contains("too old") && sim.hosts[host].program < NEWEST_PROGRAM
+        Simulator::is_about_program(reason) && sim.hosts[host].program < NEWEST_PROGRAM
             || sim.plan.has(Feature::FailingCommand)
                 && (reason.contains("on purpose") || reason.contains("is skipped now"))
     }
@@ -396,6 +396,17 @@ pub(crate) mod margins {
         let last_fault = state.disturbed_at.max(state.hangs_until).max(state.applies_until);
         last_fault + sim.sample_interval() > sim.world.now
             || sim.world.hosts[host].busy_until > sim.world.now + sim.plan.timeout
+    }
+
+    /// A member whose log ends before its leader's stub does not count as healthy while that leader
+    /// may pause between two whole snapshots. The simulator sees the attempts, but not whom they
+    /// were for. `HOST_SIM_OPERATOR=add,learners,on-demand HOST_SIM_SEED=34` needs this.
+    pub(crate) fn may_wait_for_pause(sim: &Simulator, host: usize, group: usize) -> bool {
+        let last = sim.hosts[host].status(group).map_or(0, |it| it.last);
+        let leader = sim.leader(group).map(|it| &sim.hosts[it]).filter(|it| it.is_on_demand);
+        leader.map(|it| &it.watches[group]).is_some_and(|it| {
+            it.snapshots.is_stub() && last < it.snapshots.last && sim.world.now < it.pause_ends
+        })
     }
 
     /// A member's calls in an episode are checked only if it was healthy for this long before the

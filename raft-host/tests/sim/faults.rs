@@ -9,6 +9,7 @@ use raftcore_log::{Disk, ErrorKind, Folder, PowerLoss};
 
 use crate::disks::MAX_HEALTHY_LATENCY;
 use crate::failure::check;
+use crate::history::lock;
 use crate::host::LINK_LATENCY;
 use crate::plan::Feature;
 use crate::simulator::{Event, HOSTS, Simulator, seconds, trace};
@@ -198,6 +199,8 @@ impl Simulator {
         self.repair_disks();
         for host in 0..HOSTS {
             self.hosts[host].apply_time = 0;
+            self.hosts[host].power_cut = None;
+            *lock(&self.hosts[host].persist_fault) = None;
             if self.hosts[host].hangs_until.max(self.hosts[host].applies_until) > self.world.now
                 || self.hosts[host].is_closed.contains(&true)
             {

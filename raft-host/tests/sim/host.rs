@@ -1,8 +1,8 @@
 //! The application on a simulated host: its options, its startup and its shutdown.
 
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use raftcore_host::engine::{Ask, Engine};
@@ -14,10 +14,12 @@ use crate::clients::Call;
 use crate::disks::cloud_latency;
 use crate::exemptions::{allowed, known_faults};
 use crate::failure::{self, check};
-use crate::machine::{Databases, Machine, new_databases};
-use crate::operator::{FolderState, Process};
+use crate::history::lock;
+use crate::machine::{Databases, Machine, PersistFault, new_databases};
+use crate::operator::{FolderState, Moment, Process};
 use crate::plan::{Feature, Plan};
 use crate::simulator::{CLONE, Event, FOREIGN_HOSTS, GROUPS, HOSTS, Simulator, trace};
+use crate::stubs::{Report, Watch};
 
 /// The bound on normal clock skew. A wall clock without an injected fault is ahead of true time by
 /// less than `MAX_SKEW`.
@@ -39,6 +41,12 @@ pub(crate) struct HostState {
     pub(crate) list: Option<Vec<(u64, u64)>>,
     /// The option `preferred_leaders` for the host's next start.
     pub(crate) preferred: Vec<u64>,
+    /// The option `snapshots_on_demand`. The operator restarts the host when it changes that.
+    pub(crate) is_on_demand: bool,
+    pub(crate) watches: [Watch; GROUPS],
+    /// The power failures that are planned in the next `persist`, and at the next stub.
+    pub(crate) persist_fault: Arc<Mutex<Option<PersistFault>>>,
+    pub(crate) power_cut: Option<Moment>,
     pub(crate) folder: FolderState,
     /// `None` if the host keeps no replay file.
     pub(crate) process: Option<Arc<Process>>,
@@ -110,6 +118,10 @@ impl HostState {
             id: place as u64 + 1,
             list: None,
             preferred: Vec::new(),
+            is_on_demand: false,
+            watches: Default::default(),
+            persist_fault: Arc::default(),
+            power_cut: None,
             folder: FolderState::default(),
             process: plan.has(Feature::CrashingCommand).then(Process::new),
             databases: random.percent(40).then(new_databases),
@@ -185,6 +197,7 @@ impl Simulator {
             options.persist_interval = Some(options.election_timeout * host as u32);
         }
         options.preferred_leaders.clone_from(&state.preferred);
+        options.snapshots_on_demand = state.is_on_demand;
         // Never expire request ids. With a time limit, a host with a wrong clock could expire them
         // too early.
         options.request_window = Duration::MAX;
@@ -202,6 +215,7 @@ impl Simulator {
             self.world.add(self.plan.timeout, Event::Start { host });
             return;
         }
+        self.watch_stubs(host);
         let options = self.options(host);
         let state = &mut self.hosts[host];
         if !state.is_disk_limited {
@@ -235,11 +249,13 @@ impl Simulator {
     }
 
     pub(crate) fn open_group(&mut self, host: usize, group: usize) {
+        self.foresee_stop(host, group);
         let state = &self.hosts[host];
         let mut machine = Machine::new(self.histories.share(host, group), &self.plan);
         machine.database = state.databases.as_ref().map(|all| Arc::clone(&all[group]));
         (machine.can_freeze, machine.supported) = (self.random.percent(50), state.program);
         machine.process.clone_from(&state.process);
+        machine.persist_fault = Arc::clone(&state.persist_fault);
         machine.calls = Arc::clone(&state.apply_calls);
         self.ask(host, group, Call::OpenGroup, Ask::Open(Box::new(machine.observed(state.id))));
     }
@@ -276,6 +292,11 @@ impl Simulator {
         let operations = || self.world.hosts[host].disk.operations();
         if self.hosts[host].power_fails_at.is_some_and(|at| operations() >= at) {
             self.fail_power(host);
+        } else if lock(&self.hosts[host].persist_fault)
+            .take_if(|it| *it == PersistFault::Occurred)
+            .is_some()
+        {
+            self.crash(host, Some(PowerLoss::WholeSectors));
         } else if self.hosts[host].process.as_ref().is_some_and(|it| it.has_died()) {
             self.bury(host);
         } else {
@@ -289,8 +310,22 @@ impl Simulator {
         if self.trace_level > u64::from(is_frequent) {
             trace!(self, "{}: {event}", self.hosts[host]);
         }
-        if let Snapshot { group, what, .. } = event {
-            self.sizes.on_snapshot(*group as usize - 1, what);
+        if let HostEvent::Leader { group, host: leader, .. } = *event {
+            let state = &mut self.hosts[host];
+            state.watches[group as usize - 1].on_leader(leader.is_none_or(|it| it == state.id));
+        }
+        if let HostEvent::Warning { group: group @ 1.., reason } = event
+            && reason.starts_with("no snapshot was made")
+        {
+            self.hosts[host].watches[*group as usize - 1].on_attempt(self.world.now, &self.plan);
+        }
+        if let Snapshot { group, index, what } = event {
+            let (group, report) = (*group as usize - 1, Report::of(what));
+            self.sizes.on_snapshot(group, what);
+            self.check_snapshot(host, group, report, *index);
+            if report == Report::Stub {
+                self.cut_power_at(host, Moment::Stored);
+            }
         }
         // Sometimes crash the host after it has stored a received snapshot, but before it has
         // restored the state from that snapshot.

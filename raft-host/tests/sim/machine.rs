@@ -27,8 +27,26 @@ pub(crate) const fn is_rejected(command: u64) -> bool {
 
 /// The database of a durable state machine. It holds the last persisted state, and the metadata
 /// that the host passed to `persist`.
-#[derive(Clone, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Database(Option<(u64, u64, At, u64, Vec<u8>)>);
+
+impl Database {
+    /// The index of the last entry that the persisted state includes, or zero.
+    pub(crate) fn index(&self) -> u64 {
+        // The mark begins with the command of `Observed`, the folder, the member and the term.
+        let index = self.0.as_ref().and_then(|(.., mark)| mark[32..].first_chunk());
+        index.map_or(0, |bytes| u64::from_le_bytes(*bytes))
+    }
+}
+
+/// A power failure in the next call of `persist` on a host.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum PersistFault {
+    BeforeWrite,
+    AfterWrite,
+    /// The power has failed, and the simulator has not stopped the host yet.
+    Occurred,
+}
 
 /// The databases of a host, one for each group.
 pub(crate) type Databases = [Arc<Mutex<Database>>; GROUPS];
@@ -53,10 +71,11 @@ fn snapshot(state: [u8; 16], filling: usize) -> Vec<u8> {
     bytes
 }
 
-/// Counts how often a host's state machines have saved and restored a snapshot.
+/// Counts how often a host's state machines have saved, frozen and restored their state.
 #[derive(Default)]
 pub(crate) struct SnapshotCalls {
     pub(crate) saves: AtomicU64,
+    pub(crate) freezes: AtomicU64,
     pub(crate) restores: AtomicU64,
 }
 
@@ -68,11 +87,12 @@ pub(crate) struct Machine {
     pub(crate) can_freeze: bool,
     /// Whether the run calls `verify`. Other runs are spared the cost of frozen digests.
     is_verified: bool,
-    filling: usize,
+    pub(crate) filling: usize,
     /// Counts the calls of `apply`, so that the simulator can add virtual time for each call.
     pub(crate) calls: Arc<AtomicU64>,
     pub(crate) snapshot_calls: Arc<SnapshotCalls>,
     pub(crate) process: Option<Arc<Process>>,
+    pub(crate) persist_fault: Arc<Mutex<Option<PersistFault>>>,
     count: u64,
     hash: u64,
     last: At,
@@ -97,6 +117,7 @@ impl Machine {
             calls: Arc::default(),
             snapshot_calls: Arc::default(),
             process: None,
+            persist_fault: Arc::default(),
             count: 0,
             hash: 0,
             last: At::default(),
@@ -239,6 +260,7 @@ impl StateMachine for Machine {
     }
 
     fn freeze(&self) -> Option<Frozen> {
+        self.snapshot_calls.freezes.fetch_add(1, Ordering::Relaxed);
         let (deadline, state, filling) = (self.deadline, self.state(), self.filling);
         let version = self.version as u8;
         let calls = Arc::clone(&self.snapshot_calls);
@@ -282,8 +304,15 @@ impl StateMachine for Machine {
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
         let Some(database) = &self.database else { return Ok(false) };
         let state = (self.count, self.hash, self.last, self.deadline, mark.to_vec());
-        lock(database).0 = Some(state);
-        Ok(true)
+        let mut fault = lock(&self.persist_fault);
+        if matches!(*fault, None | Some(PersistFault::AfterWrite)) {
+            lock(database).0 = Some(state);
+        }
+        if fault.is_none() {
+            return Ok(true);
+        }
+        *fault = Some(PersistFault::Occurred);
+        Err(io::Error::other("the power has failed"))
     }
 
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {

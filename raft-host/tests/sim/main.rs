@@ -17,6 +17,8 @@
 //! | `clients`, `operator` | client and admin actions; `operator/mod.rs` drives a simulation run |
 //! | `history`, `roster`, `progress`, `rest` | checks of results, members, progress, idle groups |
 //! | `health`, `space` | checks of readiness and promotion, and of memory and disk use |
+//! | `stubs` | checks of the snapshots and stops of hosts with `snapshots_on_demand` |
+//! | `large_states` | a separate run with that option, queued transfers and limited disks |
 //! | `crowd` | a separate run with many groups, whose snapshots wait in queues |
 //! | `harm`, `latency` | a separate run in which nobody is unwell, and nothing may go wrong |
 //! | `drain` | a separate run with a state that grows and shrinks on limited disks |
@@ -35,6 +37,7 @@
 //! | `HOST_SIM_OPERATOR=all,-clock` | Like `all`, but never enables the feature `clock`. |
 //! | `HOST_SIM_OPERATOR=wipe,remove` | Each seed enables exactly these; `none` enables none. |
 //! | `HOST_SIM_OPERATOR=harm` | Runs only the module `harm`; likewise `drain` and `promises`. |
+//! | `HOST_SIM_OPERATOR=large-states` | Runs only the module `large_states`. |
 //! | `HOST_SIM_KEEP_GOING=1` | Continues after a failed seed, and prints a summary by kind. |
 //! | `HOST_SIM_IGNORE=progress,time` | Skips the checks of these kinds, where a run can continue. |
 //! | `HOST_SIM_STRICT=full-stop` | Does not forgive these known faults: see `exemptions`. |
@@ -54,6 +57,7 @@ mod harm;
 mod health;
 mod history;
 mod host;
+mod large_states;
 mod lasting;
 mod latency;
 mod machine;
@@ -66,6 +70,7 @@ mod roster;
 mod simulator;
 mod sites;
 mod space;
+mod stubs;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -74,6 +79,7 @@ use crowd::Crowd;
 use drain::Drain;
 use failure::Failure;
 use harm::Harm;
+use large_states::LargeStates;
 use plan::{Feature, Plan};
 use promises::Promises;
 use simulator::Simulator;
@@ -122,6 +128,18 @@ fn run(seed: u64, selection: &str) -> (u64, Result<u64, Failure>) {
         let result = failure::catch(|| promises.run());
         other_events += promises.events;
         if result.is_err() || selection == "promises" {
+            return (other_events, result.map(|()| 0));
+        }
+    }
+    if plan.has(Feature::LargeStates) {
+        plan.features.retain(|feature| *feature != Feature::LargeStates);
+        let mut large = LargeStates::new(seed, trace_level);
+        let result = failure::catch(|| large.run()).map_err(|failure| {
+            let at = simulator::seconds(large.world.now);
+            Failure { text: format!("{} (at {at}; large-states)", failure.text), ..failure }
+        });
+        other_events += large.events;
+        if result.is_err() || selection == "large-states" {
             return (other_events, result.map(|()| 0));
         }
     }
@@ -210,7 +228,7 @@ fn hosts_keep_their_guarantees_under_faults() {
 
 #[test]
 fn the_same_seed_reproduces_the_same_simulation_run() {
-    for selection in ["all", "recover", "crashing-command,many-groups", "harm"] {
+    for selection in ["all", "recover", "crashing-command,many-groups", "harm", "on-demand"] {
         assert_eq!(run(5, selection), run(5, selection));
     }
 }

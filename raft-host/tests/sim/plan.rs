@@ -146,6 +146,10 @@ features! {
     Promises = ("promises", 25),
     /// The hosts have the option `preferred_leaders`, and the operator changes it host by host.
     PreferredLeaders = ("preferred-leaders", 20),
+    /// Some or all hosts have the option `snapshots_on_demand`: see `operator/on_demand.rs`.
+    OnDemand = ("on-demand", 30),
+    /// A separate run with `snapshots_on_demand` comes first: see the module `large_states`.
+    LargeStates = ("large-states", 15),
 }
 
 /// The features from this position on are drawn from a generator of their own. Add a new feature at

@@ -106,6 +106,7 @@ impl Simulator {
         let members = roster.members().filter(|member| !roster.is_lost(member)).filter(has_joined);
         let takes_part =
             |&host: &usize| self.is_healthy(host) && !allowed::takes_no_part(self, host, group);
+        let members = members.filter(|it| !margins::may_wait_for_pause(self, place(it), group));
         members.map(place).filter(takes_part).fold(0, |set, host| set | 1 << host)
     }
 

@@ -11,7 +11,7 @@ use crate::failure::{self, check};
 use crate::health::Health;
 use crate::history::Histories;
 use crate::host::HostState;
-use crate::operator::{Operator, Step};
+use crate::operator::{BackupCall, Operator, Step};
 use crate::plan::Plan;
 use crate::progress::Progress;
 use crate::roster::Roster;
@@ -61,6 +61,12 @@ pub(crate) enum Event {
     /// The network resets a connection because one of its two hosts has stopped.
     Reset {
         end: End,
+    },
+    /// A backup opens its snapshot late. Ignored if the host has stopped since.
+    OpenBackup {
+        host: usize,
+        life: u64,
+        call: BackupCall,
     },
     Client,
     /// Clients send more commands than the group can apply, up to the time `until`.
@@ -172,6 +178,7 @@ impl Harness for Simulator {
             Event::Restart { host } => self.restart(host),
             Event::Reopen { host, life, group } => self.reopen(host, life, group),
             Event::Reset { end } => self.reset(end),
+            Event::OpenBackup { host, life, call } => self.open_backup(host, life, call),
             Event::Client => self.client(),
             Event::Overload { group, until } => self.send_burst(group, until),
             Event::Fault => self.fault(),

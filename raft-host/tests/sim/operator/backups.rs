@@ -15,7 +15,7 @@ use crate::exemptions::allowed;
 use crate::failure::check;
 use crate::history::Start;
 use crate::machine::{Machine, read_state};
-use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
+use crate::simulator::{Event, GROUPS, HOSTS, Simulator, trace};
 
 /// A backup in progress. It follows the steps of `Group::backup`.
 #[derive(Clone, Debug)]
@@ -32,7 +32,7 @@ pub(crate) struct BackupCall {
 #[derive(Clone, Debug)]
 enum Stage {
     Barrier,
-    Snapshot,
+    Snapshot(BackupSlot),
     Open(BackupSlot),
 }
 
@@ -57,9 +57,10 @@ impl Simulator {
     fn take_step(&mut self, host: usize, call: BackupCall) {
         let kind = match &call.stage {
             Stage::Barrier => OperationKind::Read { reader: Reader::Index, min_index: None },
-            Stage::Snapshot => OperationKind::Snapshot,
+            Stage::Snapshot(slot) => OperationKind::SnapshotFor(slot.clone()),
             Stage::Open(slot) => OperationKind::OpenSnapshot(slot.clone()),
         };
+        self.hosts[host].watches[call.group].on_backup();
         self.begin(host, call.group, Call::Backup(call), kind);
     }
 
@@ -68,8 +69,16 @@ impl Simulator {
     pub(super) fn continue_backups(&mut self, host: usize) {
         for call in std::mem::take(&mut self.clients.backup_steps) {
             let stage = match &call.stage {
-                Stage::Barrier => Stage::Snapshot,
-                Stage::Snapshot => Stage::Open(BackupSlot::default()),
+                Stage::Barrier => Stage::Snapshot(BackupSlot::default()),
+                Stage::Snapshot(slot) if self.hosts[host].is_on_demand => {
+                    // The caller's thread may be slow, so that a stub becomes due in between.
+                    let call = BackupCall { stage: Stage::Open(slot.clone()), ..call };
+                    let life = self.world.hosts[host].life;
+                    let time = self.random.between(0, 2 * self.plan.timeout);
+                    self.world.add(time, Event::OpenBackup { host, life, call });
+                    continue;
+                }
+                Stage::Snapshot(slot) => Stage::Open(slot.clone()),
                 Stage::Open(slot) => {
                     let mut bytes = Vec::new();
                     match slot.write(&mut bytes) {
@@ -86,6 +95,12 @@ impl Simulator {
                 }
             };
             self.take_step(host, BackupCall { stage, ..call });
+        }
+    }
+
+    pub(crate) fn open_backup(&mut self, host: usize, life: u64, call: BackupCall) {
+        if self.world.hosts[host].life == life {
+            self.take_step(host, call);
         }
     }
 
@@ -138,8 +153,10 @@ impl Simulator {
                     "backup",
                     "a backup was made from a damaged snapshot"
                 );
+                let is_stub = self.stored_snapshots(host, group).is_stub();
+                check!(!is_stub, "backup", "a backup was made from a stub");
                 let call =
-                    BackupCall { group, floor: 0, sessions: Vec::new(), stage: Stage::Snapshot };
+                    BackupCall { group, floor: 0, sessions: Vec::new(), stage: Stage::Barrier };
                 self.keep_backup(call, bytes, index);
             }
         }

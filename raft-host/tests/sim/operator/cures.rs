@@ -131,6 +131,7 @@ impl Simulator {
     /// Checks that a host stops only after a disk fault, an operator error, or its removal.
     fn check_stop(&mut self, host: usize, group: usize) {
         let Some(reason) = self.stop_reason(host, group) else { return };
+        self.check_stop_for_stub(host, group, reason);
         let state = &self.hosts[host];
         if allowed::has_failing_disk(state) {
             self.crash(host, Some(PowerLoss::WholeSectors));

@@ -213,7 +213,10 @@ impl Simulator {
             Ok(folder) => {
                 let (owner, refusal) = repair::owner(&folder).expect("the log should be intact");
                 let is_known = state.copy.is_none() || refusal.is_some();
-                owner.is_some() && is_known && !state.has_lost_databases
+                // The databases of an old copy are emptied, and a stub cannot rebuild them.
+                let has_stub = || (0..GROUPS).any(|it| self.stored_snapshots(host, it).is_stub());
+                let lacks_state = state.has_lost_databases || state.copy.is_some() && has_stub();
+                owner.is_some() && is_known && !lacks_state
             }
             Err(error) => {
                 check!(error.kind == ErrorKind::Damaged, "stopped", "{error}");

@@ -33,6 +33,8 @@ pub(crate) struct FolderState {
     pub(crate) may_refuse: [bool; GROUPS],
     /// Whether the host's state machine databases were emptied while its data folder was kept.
     pub(crate) has_lost_databases: bool,
+    /// A copy of the host's databases that was made while it used this data folder.
+    pub(crate) old_databases: Option<Databases>,
     /// For each group: the member id that this host had when it last stopped after a removal, and
     /// whether it has since run as a non-member (member id 0). Once it has, it must never use the
     /// old id again.
@@ -89,7 +91,7 @@ pub(super) struct Backup {
 
 impl Simulator {
     /// Records, for every group, that the member on `host` may have lost its state.
-    fn mark_lost(&mut self, host: usize) {
+    pub(super) fn mark_lost(&mut self, host: usize) {
         (0..GROUPS).for_each(|group| self.mark_lost_in(host, group));
         self.note_wrong_clocks();
     }

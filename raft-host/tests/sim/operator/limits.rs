@@ -31,6 +31,7 @@ use raftcore_host::testing::parts::{SECONDS, address_text};
 
 use crate::clients::Access;
 use crate::conditions::MAX_LATENESS;
+use crate::history::lock;
 use crate::roster::{Roster, place};
 use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, trace};
 
@@ -144,6 +145,7 @@ impl Simulator {
         self.world.network.firewalled.is_none()
             && self.world.network.cuts.is_empty()
             && members().all(|host| self.is_healthy(host))
+            && members().all(|host| lock(&self.hosts[host].persist_fault).is_none())
     }
 
     /// Pauses `host` for one election timeout if it leads a group. Called when a clone of `host`

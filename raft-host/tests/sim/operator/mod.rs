@@ -11,6 +11,7 @@ mod disasters;
 mod folders;
 mod limits;
 mod members;
+mod on_demand;
 mod preferences;
 mod programs;
 mod recovery;
@@ -26,6 +27,7 @@ pub(crate) use self::backups::BackupCall;
 pub(crate) use self::crashes::{Process, Remains};
 pub(crate) use self::folders::FolderState;
 pub(crate) use self::members::Order;
+pub(crate) use self::on_demand::Moment;
 pub(crate) use self::programs::NEWEST_PROGRAM;
 use crate::clients::Call;
 use crate::conditions::MAX_LATENESS;
@@ -96,6 +98,9 @@ impl Simulator {
         self.world.add(0, Event::Sample);
         if self.plan.has(Feature::PreferredLeaders) {
             self.prefer_same_hosts();
+        }
+        if self.plan.has(Feature::OnDemand) {
+            self.set_up_on_demand();
         }
         self.found();
         self.operator.is_active = true;
@@ -280,6 +285,7 @@ impl Simulator {
             Feature::LateOpen => self.return_to_unknown_leader(group, host),
             Feature::Learners => self.add_learner(group),
             Feature::PreferredLeaders => self.change_preferred(host),
+            Feature::OnDemand => self.act_on_demand(group, host),
             // These features configure the whole simulation run, so the operator has no action to
             // take for them.
             Feature::FounderList
@@ -292,6 +298,7 @@ impl Simulator {
             | Feature::Harm
             | Feature::Drain
             | Feature::Promises
+            | Feature::LargeStates
             | Feature::SlowLinks
             | Feature::BigSnapshots
             | Feature::ClusterNames

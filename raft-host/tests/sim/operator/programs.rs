@@ -7,11 +7,17 @@ use crate::clients::Call;
 use crate::machine::FAILING_COMMAND;
 use crate::plan::Feature;
 use crate::simulator::{GROUPS, HOSTS, Simulator, trace};
+use crate::stubs::is_about_lost_state;
 
 /// The state machine version that the newest release of the simulated application supports.
 pub(crate) const NEWEST_PROGRAM: u32 = 3;
 
 impl Simulator {
+    /// Whether a stop message says that the application is too old, rather than its database.
+    pub(crate) fn is_about_program(reason: &str) -> bool {
+        reason.contains("too old") && !is_about_lost_state(reason)
+    }
+
     /// Restarts hosts with another version of the application, possibly one that is too old for the
     /// group, or requests an upgrade of the group's version.
     pub(super) fn upgrade(&mut self, group: usize, host: usize) {
@@ -83,7 +89,7 @@ impl Simulator {
     pub(super) fn cure_program(&mut self, host: usize) -> bool {
         let mut is_skipping = false;
         for group in 0..GROUPS {
-            if self.stop_reason(host, group).is_some_and(|reason| reason.contains("too old")) {
+            if self.stop_reason(host, group).is_some_and(Self::is_about_program) {
                 self.start_program(host, NEWEST_PROGRAM);
                 return true;
             }

@@ -61,6 +61,7 @@ impl Simulator {
         trace!(self, "operator: recovers the hosts {ids:?}");
         let before: [Before; GROUPS] = std::array::from_fn(|group| self.before(group, survivors));
         self.operator.backups.clear();
+        self.hosts.iter_mut().for_each(|host| host.folder.old_databases = None);
         for host in hosts_in(!survivors.hosts) {
             self.give_empty_folder(host);
             self.hosts[host].empty_databases();
