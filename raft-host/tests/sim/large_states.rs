@@ -21,7 +21,7 @@ use crate::host::LINK_LATENCY;
 use crate::machine::{Database, Machine, SnapshotCalls};
 use crate::plan::Plan;
 use crate::simulator::trace;
-use crate::stubs::{Report, Snapshots};
+use crate::stubs::{Report, Snapshots, pause};
 
 const HOSTS: usize = 3;
 /// One of two hosts leads more groups than the four whose snapshots it sends to a host at once.
@@ -31,6 +31,8 @@ const STATE: u64 = 16 * FILE;
 const SNAPSHOT_ENTRIES: u64 = 4;
 /// With this many writes, every member stores two snapshots and drops its earlier entries.
 const WRITES_TO_COMPACT: u64 = 5 * SNAPSHOT_ENTRIES;
+/// The number of `snapshot` calls while the disks are limited.
+const SNAPSHOT_CALLS: u64 = 8;
 
 #[derive(Clone, Copy, Debug)]
 enum Call {
@@ -101,7 +103,7 @@ impl LargeStates {
         check!(snapshots.all(Snapshots::is_stub), "stub", "a member has stored no stub");
     }
 
-    /// Checks that each whole snapshot stays until its transfer, which may be queued, has opened it.
+    /// Checks that each whole snapshot stays until its transfer has left the queue and opened it.
     fn return_to_ample_disks(&mut self) {
         let host = self.miss_entries();
         let terms = self.terms();
@@ -125,19 +127,24 @@ impl LargeStates {
             trace!(self, "the disk of host {} has {room} bytes free", other + 1);
             disk.set_capacity(Some(disk.used() + room));
         }
-        let began = self.world.now;
+        let (began, saves_before) = (self.world.now, self.saves());
         self.start(host);
-        for _ in 0..8 {
+        for _ in 0..SNAPSHOT_CALLS {
             let (other, group) = (self.random.pick(&others), self.random.index(GROUPS));
             let call = self.begin(group, Call::Snapshot);
             let kind = OperationKind::Snapshot;
             self.world.operate(other, Operation::new(group as u64 + 1, call, Duration::MAX, kind));
             self.write(WRITES_TO_COMPACT / 2);
         }
+        // The pauses double while no snapshot fits. A successful transfer would reset them.
+        let pauses = ((self.world.now - began) / pause(&self.plan, 0) + 1).ilog2();
+        let limit = GROUPS as u64 * u64::from(pauses + 1) + SNAPSHOT_CALLS;
+        let saves = self.saves() - saves_before;
+        check!(most > STATE || (1..=limit).contains(&saves), "retries", "{saves} calls of `save`");
         trace!(self, "the disks have room");
         self.world.hosts.iter().for_each(|host| host.disk.set_capacity(None));
-        // The pause before the next attempt doubles, so it is about as long as all earlier ones.
-        self.catch_up(host, self.world.now - began + 2 * self.plan.progress_bound());
+        // The failed calls have doubled the pause too, so it may have any length.
+        self.catch_up(host, pause(&self.plan, u32::MAX) + 2 * self.plan.progress_bound());
         self.finish_calls();
     }
 
@@ -179,8 +186,12 @@ impl LargeStates {
     }
 
     fn copies(&self) -> u64 {
-        let calls = self.hosts.iter().flat_map(|host| [&host.calls.saves, &host.calls.freezes]);
-        calls.map(|count| count.load(Ordering::Relaxed)).sum()
+        let freezes = self.hosts.iter().map(|host| host.calls.freezes.load(Ordering::Relaxed));
+        self.saves() + freezes.sum::<u64>()
+    }
+
+    fn saves(&self) -> u64 {
+        self.hosts.iter().map(|host| host.calls.saves.load(Ordering::Relaxed)).sum()
     }
 
     fn terms(&self) -> [u64; GROUPS] {

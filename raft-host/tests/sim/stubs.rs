@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex};
 use raftcore::Storage;
 use raftcore_log::{Folder, SimDisk};
 
+use crate::exemptions::allowed;
 use crate::failure::check;
 use crate::history::lock;
 use crate::machine::Database;
@@ -95,6 +96,11 @@ impl Snapshots {
     }
 }
 
+/// The pause after a whole snapshot for a member, if `earlier` ones have led to no transfer.
+pub(crate) fn pause(plan: &Plan, earlier: u32) -> u64 {
+    (5 * plan.timeout) << earlier.min(6)
+}
+
 /// What the checks know of one member since its process has started.
 #[derive(Debug, Default)]
 pub(crate) struct Watch {
@@ -119,7 +125,7 @@ impl Watch {
 
     /// Called when the writing of a whole snapshot has ended.
     pub(crate) fn on_attempt(&mut self, now: u64, plan: &Plan) {
-        self.pause_ends = now + ((5 * plan.timeout) << self.attempts.min(6));
+        self.pause_ends = now + pause(plan, self.attempts);
         self.attempts += 1;
     }
 
@@ -165,8 +171,11 @@ impl Simulator {
     /// Checks that a member whose state is lost does not start. `error` is why the opening failed.
     pub(crate) fn check_opening(&self, host: usize, group: usize, error: Option<&str>) {
         let state = &self.hosts[host];
+        // The whole host may stop before it looks at the database.
+        let is_host_unfit = allowed::may_be_refused(self, host) || allowed::has_failing_disk(state);
+        let is_stopped = error.is_some_and(|it| is_about_lost_state(it) || is_host_unfit);
         check!(
-            !state.watches[group].is_state_lost || error.is_some_and(is_about_lost_state),
+            !state.watches[group].is_state_lost || is_stopped,
             "state-lost",
             "{state} has a stub that is newer than database {}, but its opening gave {error:?}",
             group + 1
