@@ -427,4 +427,12 @@ MISTAKES = [
      "commands/reads/mod.rs", "round.awaited = None", "_ = round"),
     ("each read waits for an uncommitted entry", "syncs::a_read_waits_at_most",
      "commands/reads/mod.rs", "self.last_at_tick = last;", "let _ = last;"),
+    ("a stub is stored before `persist` has ended", "large-states", "group/running/machine.rs",
+     "self.work.persists_for_stub = contents == Contents::Stub;",
+     "if contents == Contents::Stub { self.save_stub(context); }"),
+    ("a stub is sent", "on-demand", "group/running/snapshots.rs", "if is_stub || !",
+     "if is_stub && false || !"),
+    ("a stub replaces a snapshot before a queued transfer has opened it", "large-states",
+     "group/running/snapshots.rs", "route.is_some());",
+     "route.is_some() && self.snapshots.stored == Contents::Stub);"),
 ]
