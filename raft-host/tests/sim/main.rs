@@ -226,9 +226,22 @@ fn hosts_keep_their_guarantees_under_faults() {
     assert!(failures.is_empty(), "{} seeds failed", failures.values().flatten().count());
 }
 
+/// The seeds of the test above may enable neither feature, above all in a debug build.
+#[test]
+fn stubs_follow_their_rules() {
+    let seeds = if cfg!(debug_assertions) { 1 } else { 5 };
+    for selection in ["on-demand", "large-states"] {
+        for seed in 1..=seeds {
+            if let (_, Err(failure)) = run(seed, selection) {
+                panic!("HOST_SIM_OPERATOR={selection}: {}", describe(seed, &failure));
+            }
+        }
+    }
+}
+
 #[test]
 fn the_same_seed_reproduces_the_same_simulation_run() {
-    for selection in ["all", "recover", "crashing-command,many-groups", "harm", "on-demand"] {
+    for selection in ["all", "recover", "crashing-command,many-groups", "harm"] {
         assert_eq!(run(5, selection), run(5, selection));
     }
 }

@@ -154,8 +154,11 @@ impl Simulator {
     pub(crate) fn watch_stubs(&mut self, host: usize) {
         for group in 0..GROUPS {
             let may_have_stub = self.plan.has(Feature::OnDemand);
-            let snapshots =
-                may_have_stub.then(|| self.stored_snapshots(host, group)).unwrap_or_default();
+            let snapshots = if may_have_stub {
+                self.stored_snapshots(host, group)
+            } else {
+                Snapshots::default()
+            };
             self.hosts[host].watches[group] = Watch { snapshots, ..Watch::default() };
         }
     }
