@@ -31,6 +31,8 @@ pub(crate) struct Order {
     pub(crate) group: GroupId,
     pub(crate) member: NodeId,
     pub(crate) term: u64,
+    /// The index of the snapshot that was stored at that time.
+    pub(crate) index: Index,
 }
 
 /// The transfer of one snapshot to one member.

@@ -270,7 +270,8 @@ impl Running {
         let Some(route) = route else {
             return self.report_snapshot(member, SnapshotStatus::Failed);
         };
-        let order = Order { group: self.tag.group, member, term: self.term() };
+        let index = self.snapshots.last();
+        let order = Order { group: self.tag.group, member, term: self.term(), index };
         context.snapshots.enqueue(route.host, order);
         Ok(())
     }
@@ -296,6 +297,10 @@ impl Running {
         let route = self.route_to(to.into());
         let snapshot = &*snapshot;
         let route = route.filter(|_| self.skips.is_agreed_with(to.into()));
+        // After a transfer, the node continues behind the snapshot that it requested. If those
+        // entries are gone, it requests another, which would be written anew. So let it ask again.
+        let route =
+            route.filter(|_| !self.snapshots.stores_stubs || order.index == self.snapshots.last());
         if self.snapshots.is_stub || !configuration_of(&snapshot.conf_state)?.contains(message.to) {
             // The stored snapshot lacks the state. Or its configuration does not include the new
             // member, so the member would reject it. Request a newer snapshot. One that is being
