@@ -43,6 +43,7 @@ impl Report {
 pub(crate) struct Snapshots {
     /// The index of the stored snapshot.
     pub(crate) last: u64,
+    is_stub: bool,
     /// The indexes at which the member has had a stub, and no whole snapshot.
     stubs: BTreeSet<u64>,
 }
@@ -57,13 +58,14 @@ impl Snapshots {
             let mut start = [0; 4];
             storage.open_snapshot(&snapshot).ok()?.read_exact(&mut start).ok()?;
             let last = snapshot.index().0;
-            Some(Self { last, stubs: (start == [0; 4]).then_some(last).into_iter().collect() })
+            let is_stub = start == [0; 4];
+            Some(Self { last, is_stub, stubs: is_stub.then_some(last).into_iter().collect() })
         };
         read().unwrap_or_default()
     }
 
-    pub(crate) fn is_stub(&self) -> bool {
-        self.stubs.contains(&self.last)
+    pub(crate) const fn is_stub(&self) -> bool {
+        self.is_stub
     }
 
     /// Whether neither the stored snapshot nor the database has the snapshot's state.
@@ -81,11 +83,14 @@ impl Snapshots {
                     "stub-ahead",
                     "{member} has stored a stub at {index}, but its database ends at {durable}"
                 );
-                self.stubs.insert(index);
+                // A transfer may still send the whole snapshot that this stub replaces.
+                self.stubs.extend((index > self.last).then_some(index));
                 self.last = index;
+                self.is_stub = true;
             }
             Report::Whole | Report::Received => {
                 self.stubs.remove(&index);
+                self.is_stub = false;
                 self.last = index;
             }
             Report::Sent | Report::Refused => {
