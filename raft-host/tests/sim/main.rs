@@ -239,6 +239,14 @@ fn stubs_follow_their_rules() {
     }
 }
 
+/// With this seed, a queued transfer finds a newer snapshot than the one that the node requested.
+#[test]
+fn a_queued_transfer_causes_no_second_whole_snapshot() {
+    if let (_, Err(failure)) = run(453, "large-states") {
+        panic!("{}", describe(453, &failure));
+    }
+}
+
 #[test]
 fn the_same_seed_reproduces_the_same_simulation_run() {
     for selection in ["all", "recover", "crashing-command,many-groups", "harm"] {
