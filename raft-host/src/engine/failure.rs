@@ -126,7 +126,7 @@ impl fmt::Display for Failure {
                 "the state machine's database is empty or too old, and the folder has no copy of \
                  the state, because it was used with `snapshots_on_demand`. Check the database's \
                  path and volume. If the database is lost, this host counts as lost: follow \
-                 \"Replace a lost disk\" in host-members.md",
+                 \"Replace a lost disk\" in host-members.md, or without a quorum host-on-demand.md",
             ),
             Self::WrongHost { owner, opener } => write!(
                 f,

@@ -84,11 +84,11 @@ fn groups_with(plan: &RecoveryPlan, action: RecoveryAction) -> Vec<u64> {
 fn outcome(plan: &RecoveryPlan, folder: &Path, next: Vec<String>) -> Vec<String> {
     let mut lines = plan.remarks.clone();
     if !plan.has_changes && !plan.is_repetition && plan.rejoining.is_empty() {
+        lines.push(LOST_DATABASE.to_owned());
         lines.push(match &groups_with(plan, RecoveryAction::Keep)[..] {
             [] => "Nothing was changed.".to_owned(),
             kept => format!("The quorum of {} is intact. Start the host.", named("group", kept)),
         });
-        lines.push(LOST_DATABASE.to_owned());
         return lines;
     }
     if plan.is_repetition {

@@ -52,8 +52,8 @@ pub(super) fn steps(
             vec![],
         ));
     }
-    let start = "Start the survivors. Move any folder of a lost host aside, and start that host \
-                 with the option `first_start` set to join.";
+    let start = "Start the survivors. Move any folder and database of a lost host aside, and start \
+                 that host with the option `first_start` set to join.";
     steps.push((start.to_owned(), vec![]));
     let additions = additions(plan, folder);
     if !additions.is_empty() {

@@ -241,18 +241,19 @@ impl Engine {
         frame: GroupFrame,
         env: &mut dyn Environment,
     ) -> Result<(), CloseReason> {
-        let Context { peers, snapshots, clocks, disk, .. } = &mut self.context;
+        let Context { peers, snapshots, clocks, disk, settings, .. } = &mut self.context;
         let running = || self.groups.running(tag.group).filter(|group| group.tag() == tag);
         match frame {
             GroupFrame::Snapshot { .. } if !self.incoming.make_room(tag.group) => {
                 self.incoming.postpone(sender, tag, frame);
             }
             GroupFrame::Snapshot { bytes, message } => {
-                let storage =
-                    running().ok_or("received a snapshot for an unknown group")?.storage();
-                if !self.incoming.has(tag.group) && !disk.space.claim_for_received(bytes) {
+                let group = running().ok_or("received a snapshot for an unknown group")?;
+                let storage = group.storage();
+                let room = group.snapshots.room_for(bytes, &settings.options);
+                if !self.incoming.has(tag.group) && !disk.space.claim_for_received(room) {
                     peers.send_on(sender.connection, &Frame::SnapshotDone { is_stored: false });
-                    if !disk.space.has_room_for(bytes) {
+                    if !disk.space.has_room_for(room) {
                         self.with_running(tag.group, |group, context| {
                             group.on_no_room_for_snapshot(bytes, context);
                             Ok(())

@@ -35,8 +35,6 @@ pub(crate) struct Schedule {
     /// Whether the stored snapshot is a stub, and whether the latest one that was begun is.
     pub(crate) is_stub: bool,
     pub(crate) saves_stub: bool,
-    /// Whether the stored snapshot is a stub that has replaced a snapshot with the same index.
-    has_reused_index: bool,
     /// Whether periodic snapshots are stubs. `running::on_demand` then decides which kind is due.
     pub(crate) stores_stubs: bool,
     /// Whether a crash now could leave a stub as the stored snapshot.
@@ -76,6 +74,11 @@ impl Schedule {
     /// The expected size of the next snapshot.
     pub(crate) const fn expected_bytes(&self) -> u64 {
         self.last_bytes + self.bytes
+    }
+
+    /// The free space that a whole snapshot of this size needs.
+    pub(crate) const fn room_for(&self, bytes: u64, options: &Options) -> u64 {
+        bytes.saturating_add(if self.stores_stubs { options.log.reserve_bytes } else { 0 })
     }
 
     /// How much log another snapshot would free. Zero if one is requested or in progress.
@@ -170,11 +173,11 @@ impl Schedule {
         self.replace_after = now.max(self.replace_after).saturating_add(pause);
     }
 
-    /// Whether the stored snapshot is unreadable or has given way to a stub, no replacement is
-    /// being written, and no entry has been applied since the snapshot was taken. A replacement
-    /// would then have the same index as the earlier snapshot.
+    /// Whether the stored snapshot is unreadable, no replacement is being written, and no entry has
+    /// been applied since the snapshot was taken. A replacement would then have the same index as
+    /// the unreadable snapshot.
     pub(crate) fn lacks_entry_for_replacement(&self) -> bool {
-        (self.is_unreadable() || self.has_reused_index) && self.entries == 0 && !self.is_saving
+        self.is_unreadable() && self.entries == 0 && !self.is_saving
     }
 
     /// Whether a snapshot exists or is being written.
@@ -257,7 +260,6 @@ impl Schedule {
         self.is_saving = false;
         self.last_bytes = bytes;
         self.is_stub = self.saves_stub;
-        self.has_reused_index = self.is_stub && before == index;
         self.condition = Condition::Trusted;
         self.last_command = Some(self.saving_command);
         self.held.retain_mut(|hold| {

@@ -24,8 +24,6 @@ pub(crate) struct Space {
     /// for votes, and for the records that the log must write before it can free disk space.
     for_records: u64,
     segment_bytes: u64,
-    /// What a snapshot must leave free: `reserve_bytes` with `snapshots_on_demand`, or else zero.
-    margin: u64,
     /// The size of the entries that were admitted since the last sync began.
     pub(crate) admitted: u64,
     /// The expected size of the snapshots that are being saved or received.
@@ -48,7 +46,6 @@ impl Space {
             limits: policy::plan(&Usage::default(), |_| 0, false, options).limits,
             for_records: log.reserve_bytes.max(log.segment_bytes) / 2,
             segment_bytes: log.segment_bytes,
-            margin: if options.snapshots_on_demand { log.reserve_bytes } else { 0 },
             growth_per_survey: (log.segment_bytes / 2).min(options.snapshot_bytes / 4).max(1),
             is_survey_due: true,
             ..Self::default()
@@ -123,7 +120,7 @@ impl Space {
     }
 
     pub(crate) const fn has_room_for(&self, bytes: u64) -> bool {
-        bytes.saturating_add(self.margin) <= self.limits.free
+        bytes <= self.limits.free
     }
 
     /// Reserves disk space for an incoming snapshot, and returns whether its transfer may start. If
@@ -138,7 +135,7 @@ impl Space {
         // Measure again, so that a snapshot that can never fit is seen to fit on a larger disk.
         self.is_survey_due |= !may_begin;
         self.has_snapshot_failed |=
-            !self.has_room_for(bytes) && bytes <= self.limits.free_without_log;
+            self.limits.free < bytes && bytes <= self.limits.free_without_log;
         may_begin
     }
 

@@ -3,11 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftcore_host::Event;
 use raftcore_host::engine::{Ask, BackupSlot, OperationKind};
 use raftcore_log::Disk;
 
-use super::{KIB, ROW_BYTES, SNAPSHOT_BYTES, STATE, STUB, WHOLE};
+use super::{Forgetful, KIB, ROW_BYTES, SNAPSHOT_BYTES, STATE, STUB};
 use super::{await_state, count, fill, on_demand, overwrite, row, snapshot, with_state, write_in};
 use crate::engines::{Engines, TICK};
 use crate::pair::ELECTION_TIMEOUT;
@@ -129,18 +128,36 @@ fn a_member_drops_its_own_whole_snapshot_to_receive_one() {
     await_state(&mut engines, 3);
 }
 
-/// A transfer that resumed could otherwise mix the two files.
 #[test]
-fn a_leader_never_writes_two_whole_snapshots_for_one_index() {
-    let mut engines = with_state(1);
-    leave_free(&engines, 1, STATE * 3 / 2);
-    (0..3).for_each(|_| drop(snapshot(&mut engines, 1).unwrap()));
-    let indexes = engines.sides[&1].outside.events.iter().filter_map(|event| match event {
-        Event::Snapshot { index, what, .. } if what.starts_with(WHOLE) => Some(*index),
-        _ => None,
-    });
-    let indexes: Vec<u64> = indexes.collect();
-    assert!(indexes.len() == 3 && indexes.is_sorted_by(|a, b| a < b), "{indexes:?}");
+fn a_member_drops_its_own_whole_snapshot_to_receive_a_larger_one() {
+    let mut engines = with_state(3);
+    leave_free(&engines, 3, STATE * 11 / 4);
+    snapshot(&mut engines, 3).unwrap();
+    engines.stop(3);
+    (0..8).for_each(|_| engines.write(1, &"x".repeat(STATE as usize / 8)));
+    engines.start(3);
+    await_state(&mut engines, 3);
+}
+
+/// A transfer that resumed could mix two files for one index. And no later entry commits here.
+#[test]
+fn a_quiet_leader_keeps_a_whole_snapshot_until_its_member_has_it() {
+    let mut engines = with_state(3);
+    engines.stop(3);
+    overwrite(&mut engines, 3 * SNAPSHOT_BYTES);
+    engines.run(3 * ELECTION_TIMEOUT);
+    leave_free(&engines, 2, STATE * 3 / 2);
+    snapshot(&mut engines, 2).unwrap();
+    engines.stop(1);
+    leave_free(&engines, 3, STATE / 2);
+    engines.start(3);
+    engines.run(30 * ELECTION_TIMEOUT);
+    snapshot(&mut engines, 2).unwrap();
+    assert_eq!(engines.saves(2), 2, "one as a follower, and one as the leader");
+    engines.disks[&3].set_capacity(None);
+    engines.run(3 * ELECTION_TIMEOUT);
+    engines.write(2, "after");
+    assert_eq!((engines.saves(2), count(&engines, 2, "sent")), (2, 1));
 }
 
 #[test]
@@ -197,6 +214,18 @@ fn a_received_snapshot_leaves_reserve_bytes_free() {
         }
         assert!(engines.saves(1) == 1 && engines.status(2).commands == 0);
     }
+}
+
+#[test]
+fn a_volatile_member_receives_a_snapshot_without_regard_to_reserve_bytes() {
+    let mut engines = with_state(1);
+    engines.options.log.reserve_bytes = STATE / 2;
+    engines.start_without_groups(2);
+    let open = engines.ask(2, Ask::Open(Box::new(Forgetful(Probe::boxed(&Arc::default())))));
+    engines.wait(open).unwrap();
+    leave_free(&engines, 2, STATE * 5 / 4);
+    engines.add_member(1, 2);
+    engines.run_until(|engines| count(engines, 2, "received") == 1);
 }
 
 #[test]

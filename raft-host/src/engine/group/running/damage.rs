@@ -70,12 +70,11 @@ impl Running {
         }
     }
 
-    /// Whether this member must apply a new log entry before it writes a snapshot file for the same
-    /// index again. Only a leader must, because it may have sent part of the old file to a
-    /// follower. If the new file had the same term, last index and size, the transfer would resume
-    /// and mix the two files. Applying an entry first gives the new file a different last index. A
-    /// follower sends no snapshots, so it can replace its file at once, even if the group has no
-    /// quorum.
+    /// Whether this member must apply a new log entry before it replaces its unreadable snapshot
+    /// file. Only a leader must, because it may have sent part of the old file to a follower. If
+    /// the new file had the same term, last index and size, the transfer would resume and mix the
+    /// two files. Applying an entry first gives the new file a different last index. A follower
+    /// sends no snapshots, so it can replace its file at once, even if the group has no quorum.
     pub(super) fn awaits_later_entry(&self) -> bool {
         self.snapshots.lacks_entry_for_replacement() && self.is_leader()
     }

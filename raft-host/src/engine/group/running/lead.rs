@@ -51,6 +51,8 @@ pub(super) struct Leadership {
     pub(super) invitations: Invitations,
     /// The members for which the node has requested a snapshot, until their transfer begins.
     pub(super) awaiting_snapshot: Vec<MemberId>,
+    /// The index of the last snapshot whose transfer has begun in this term.
+    pub(super) sent_snapshot: Index,
     pub(super) hand_over: HandOver,
     /// The cached time on which a majority of the voters' clocks agree. It is stored as an offset
     /// from this host's monotonic clock.

@@ -68,8 +68,10 @@ impl Running {
         }
         // A stub frees the space of a whole snapshot, which the log or the next one may need.
         let space = &context.disk.space;
-        let is_in_the_way = self.snapshots.has_whole(Index(1))
-            && (space.is_tight() || !space.has_room_for(self.snapshots.expected_bytes()));
+        let room =
+            self.snapshots.room_for(self.snapshots.expected_bytes(), &context.settings.options);
+        let lacks_room = space.is_tight() || !space.has_room_for(room) || self.lacks_room(context);
+        let is_in_the_way = self.snapshots.has_whole(Index(1)) && lacks_room;
         if !is_in_the_way && self.is_whole_needed(context) {
             return Some(Kind::Whole);
         }
@@ -92,6 +94,15 @@ impl Running {
         self.calls.waits.any(|until| matches!(until, Until::Saved(index) if covers(index)))
             || self.on_demand.backups.iter().any(|(at, is_waiting)| is_waiting() && covers(at))
             || self.members_in_need(context).any(|member| self.is_stored_for(member))
+            || self.may_resume_transfer()
+    }
+
+    /// Whether a transfer could resume with another file for the same index and term, and so mix
+    /// the two. That needs a snapshot of which a member may have a part, and no entry since.
+    fn may_resume_transfer(&self) -> bool {
+        let applied = self.applied_index();
+        self.leadership.as_ref().is_some_and(|it| it.sent_snapshot == applied)
+            && self.members().iter().any(|it| self.match_index(it.id) < applied)
     }
 
     /// On the leader: the connected members for which a transfer was ordered and has not begun.

@@ -310,6 +310,7 @@ impl Running {
             match self.storage.open_snapshot(snapshot) {
                 Ok(reader) => {
                     self.set_awaits_snapshot(to.into(), false);
+                    self.leadership.iter_mut().for_each(|it| it.sent_snapshot = snapshot.index());
                     self.snapshots.hold(message.to.into(), snapshot.index());
                     let stream = Stream::new(route, self.tag, message, snapshot, reader);
                     context.snapshots.start(
