@@ -4,10 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raftcore_host::engine::{Ask, BackupSlot, OperationKind};
-use raftcore_log::Disk;
+use raftcore_log::{Disk, SimDisk};
 
 use super::{Forgetful, KIB, ROW_BYTES, SNAPSHOT_BYTES, STATE, STUB};
-use super::{await_state, count, fill, on_demand, overwrite, row, snapshot, with_state, write_in};
+use super::{await_state, count, fill, on_demand, open, overwrite, row, snapshot};
+use super::{with_state, write_in};
 use crate::engines::{Engines, TICK};
 use crate::pair::ELECTION_TIMEOUT;
 use crate::probe::Probe;
@@ -163,8 +164,8 @@ fn a_quiet_leader_keeps_a_whole_snapshot_until_its_member_has_it() {
 #[test]
 fn the_whole_snapshot_of_a_quiet_group_gives_its_room_to_a_volatile_group() {
     let mut engines = with_state(1);
-    let open = engines.ask_in(2, 1, Ask::Open(Probe::boxed(&Arc::default())));
-    engines.wait(open).unwrap();
+    let opening = engines.ask_in(2, 1, Ask::Open(Probe::boxed(&Arc::default())));
+    engines.wait(opening).unwrap();
     fill(&mut engines, 2, STATE / 2);
     // Two snapshots free the log, which else counts as used.
     for _ in 0..2 {
@@ -220,10 +221,10 @@ fn a_received_snapshot_leaves_reserve_bytes_free() {
 fn a_volatile_member_receives_a_snapshot_without_regard_to_reserve_bytes() {
     let mut engines = with_state(1);
     engines.options.log.reserve_bytes = STATE / 2;
-    engines.start_without_groups(2);
-    let open = engines.ask(2, Ask::Open(Box::new(Forgetful(Probe::boxed(&Arc::default())))));
-    engines.wait(open).unwrap();
-    leave_free(&engines, 2, STATE * 5 / 4);
+    // The host measures the disk at its start. The reserve's own files take a half state.
+    engines.disks.insert(2, SimDisk::new(2));
+    leave_free(&engines, 2, STATE * 15 / 8);
+    open(&mut engines, 2, Box::new(Forgetful(Probe::boxed(&Arc::default())))).unwrap();
     engines.add_member(1, 2);
     engines.run_until(|engines| count(engines, 2, "received") == 1);
 }
