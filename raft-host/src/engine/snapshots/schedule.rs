@@ -229,7 +229,8 @@ impl Schedule {
         self.is_saving = false;
         self.is_wanted = true;
         self.retry_after = retry_after;
-        self.entries += 1;
+        // A stub can begin without a new entry, and `lacks_entry_for_replacement` must know that.
+        self.entries += if self.saves_stub { self.before_saving.0 } else { 1 };
     }
 
     /// Continues as if the last snapshot had never been begun.
@@ -372,6 +373,15 @@ mod tests {
         assert!((second - first).min(third - second) > 80_000, "{first}, {second} and {third}");
         options.snapshot_entries = 999_000;
         assert_eq!(counts(&options), [999_000; 3]);
+    }
+
+    #[test]
+    fn a_failed_stub_does_not_count_as_a_later_entry() {
+        let mut schedule = Schedule { saves_stub: true, ..Schedule::default() };
+        schedule.on_begun(0, true);
+        schedule.on_failed(Duration::ZERO);
+        schedule.request_replacement(Duration::ZERO, Duration::ZERO);
+        assert!(schedule.lacks_entry_for_replacement());
     }
 
     #[test]

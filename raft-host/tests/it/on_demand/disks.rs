@@ -162,6 +162,24 @@ fn a_quiet_leader_keeps_a_whole_snapshot_until_its_member_has_it() {
 }
 
 #[test]
+fn a_full_leader_with_a_sent_snapshot_goes_on_when_some_space_is_freed() {
+    let mut engines = with_state(1);
+    engines.start(2);
+    leave_free(&engines, 2, STATE / 2);
+    engines.add_member(1, 2);
+    engines.run(3 * ELECTION_TIMEOUT);
+    engines.stop(2);
+    engines.run(20 * ELECTION_TIMEOUT);
+    leave_free(&engines, 1, 0);
+    let command = "x".repeat(2 * SNAPSHOT_BYTES as usize);
+    (0..2).for_each(|_| drop(write_in(&mut engines, 1, &command)));
+    assert!(engines.warnings(1).contains("the disk is full"));
+    leave_free(&engines, 1, STATE / 4);
+    engines.run(3 * ELECTION_TIMEOUT);
+    overwrite(&mut engines, STATE);
+}
+
+#[test]
 fn the_whole_snapshot_of_a_quiet_group_gives_its_room_to_a_volatile_group() {
     let mut engines = with_state(1);
     let opening = engines.ask_in(2, 1, Ask::Open(Probe::boxed(&Arc::default())));
