@@ -8,13 +8,13 @@ Host 1 is the released one. It catches up from a host that stores stubs. Host 2 
 import sys
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[3]
-sys.path.insert(0, str(ROOT / "tests/support/python"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
 
 from processes import PATIENCE_SECONDS, Cluster, free_addresses
 
 import raftcore
 
+ROOT = Path(__file__).resolve().parents[3]
 HOSTS = (1, 2, 3)
 SNAPSHOT_ENTRIES = 10
 
