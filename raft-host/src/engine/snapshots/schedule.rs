@@ -176,8 +176,10 @@ impl Schedule {
     /// Whether the stored snapshot is unreadable, no replacement is being written, and no entry has
     /// been applied since the snapshot was taken. A replacement would then have the same index as
     /// the unreadable snapshot.
-    pub(crate) fn lacks_entry_for_replacement(&self) -> bool {
-        self.is_unreadable() && self.entries == 0 && !self.is_saving
+    pub(crate) fn lacks_entry_for_replacement(&self, applied: Index) -> bool {
+        // `on_failed` counts an entry, although a stub can begin without a new one.
+        let lacks_entry = self.entries == 0 || self.stores_stubs && applied == self.last;
+        self.is_unreadable() && lacks_entry && !self.is_saving
     }
 
     /// Whether a snapshot exists or is being written.
@@ -229,8 +231,7 @@ impl Schedule {
         self.is_saving = false;
         self.is_wanted = true;
         self.retry_after = retry_after;
-        // A stub can begin without a new entry, and `lacks_entry_for_replacement` must know that.
-        self.entries += if self.saves_stub { self.before_saving.0 } else { 1 };
+        self.entries += 1;
     }
 
     /// Continues as if the last snapshot had never been begun.
@@ -377,11 +378,13 @@ mod tests {
 
     #[test]
     fn a_failed_stub_does_not_count_as_a_later_entry() {
-        let mut schedule = Schedule { saves_stub: true, ..Schedule::default() };
+        let mut schedule = Schedule { stores_stubs: true, last: Index(7), ..Schedule::default() };
         schedule.on_begun(0, true);
         schedule.on_failed(Duration::ZERO);
         schedule.request_replacement(Duration::ZERO, Duration::ZERO);
-        assert!(schedule.lacks_entry_for_replacement());
+        assert!(schedule.lacks_entry_for_replacement(Index(7)));
+        schedule.on_applied(0);
+        assert!(!schedule.lacks_entry_for_replacement(Index(8)));
     }
 
     #[test]

@@ -261,3 +261,20 @@ fn a_new_member_does_not_inherit_the_pause_of_a_member_that_has_gone() {
     engines.add_member(1, 4);
     await_state(&mut engines, 4);
 }
+
+#[test]
+fn a_resting_group_retries_a_failed_stub() {
+    let mut engines = Engines::founded_with(1, 1, on_demand);
+    fill(&mut engines, 1, STATE);
+    snapshot(&mut engines, 1).unwrap();
+    engines.run(30 * ELECTION_TIMEOUT);
+    let stubs = count(&engines, 1, STUB);
+    // Another program takes every byte that becomes free.
+    engines.disks[&1].set_capacity(Some(0));
+    engines.run(2 * ELECTION_TIMEOUT);
+    assert!(engines.warnings(1).contains("no snapshot was made"));
+    leave_free(&engines, 1, 300 * KIB);
+    engines.run(200 * ELECTION_TIMEOUT);
+    assert_eq!(count(&engines, 1, STUB), stubs + 1);
+    assert!(engines.disks[&1].used() < STATE / 2);
+}

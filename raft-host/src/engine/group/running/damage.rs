@@ -76,7 +76,7 @@ impl Running {
     /// two files. Applying an entry first gives the new file a different last index. A follower
     /// sends no snapshots, so it can replace its file at once, even if the group has no quorum.
     pub(super) fn awaits_later_entry(&self) -> bool {
-        self.snapshots.lacks_entry_for_replacement() && self.is_leader()
+        self.snapshots.lacks_entry_for_replacement(self.applied_index()) && self.is_leader()
     }
 
     pub(super) fn propose_later_entry(&mut self, context: &Context) {
