@@ -27,7 +27,8 @@ impl Group {
     }
 
     /// Waits until another member is the leader. If this member leads, it transfers leadership to
-    /// the healthiest other voter, preferably one that is not being removed.
+    /// the healthiest other voter, preferably one that is not being removed, and reaches a
+    /// majority.
     ///
     /// # Errors
     /// Returns [`ErrorKind::NotAccepted`](crate::ErrorKind::NotAccepted) if this member is the only

@@ -91,6 +91,38 @@ fn a_leader_hands_over_if_it_reaches_too_few_voters_with_disk_space() {
     assert!(engines.warnings(1).contains("reaches too few voters"), "{}", engines.warnings(1));
 }
 
+/// Five hosts, of which host 2 reaches only the leader, host 1.
+pub(crate) fn with_host_2_cut_off() -> Engines {
+    let mut engines = Engines::founded(5);
+    [3, 4, 5].into_iter().for_each(|host| engines.part([2, host]));
+    engines.run(3 * ELECTION_TIMEOUT);
+    engines
+}
+
+#[test]
+fn a_hand_over_waits_for_a_voter_that_reaches_a_majority() {
+    let mut engines = with_host_2_cut_off();
+    // The group has rested, and host 2 is the first to respond again.
+    [3, 4, 5].into_iter().for_each(|host| engines.hold(host, 1, true));
+    engines.operate(1, OperationKind::HandOver);
+    engines.run(2 * TICK);
+    [3, 4, 5].into_iter().for_each(|host| engines.hold(host, 1, false));
+    engines.run(2 * TICK);
+    assert!(matches!(engines.status(1).leader, Some(3..=5)), "{:?}", engines.status(1));
+}
+
+#[test]
+fn a_voter_that_is_behind_wins_a_hand_over_against_one_that_reaches_no_majority() {
+    let mut engines = with_host_2_cut_off();
+    [3, 4, 5].into_iter().for_each(|host| engines.hang(host, true));
+    engines.write(1, "x");
+    engines.run(2 * ELECTION_TIMEOUT);
+    assert_eq!(health(&engines, 1), [Healthy, Healthy, Behind, Behind, Behind]);
+    engines.operate(1, OperationKind::HandOver);
+    engines.run(3 * TICK);
+    assert!(matches!(engines.status(1).leader, Some(3..=5)), "{:?}", engines.status(1));
+}
+
 #[test]
 fn a_leader_keeps_leading_if_no_voter_reaches_a_majority_with_disk_space() {
     let mut engines = Engines::founded(5);

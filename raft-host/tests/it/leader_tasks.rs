@@ -10,6 +10,7 @@ use raftcore_host::engine::{Ask, OperationKind};
 use raftcore_host::{ErrorKind, Group, Leadership};
 
 use crate::engines::{Engines, TICK};
+use crate::health::with_host_2_cut_off;
 use crate::pair::ELECTION_TIMEOUT;
 use crate::support::{Cluster, TIMEOUT, steady, wait_for};
 
@@ -116,6 +117,15 @@ fn a_failing_leader_task_also_goes_round_the_voters_that_are_not_preferred() {
         leader = fail_task(&mut engines, leader);
         assert_eq!(leader, expected);
     }
+}
+
+#[test]
+fn a_failing_leader_task_skips_a_voter_that_reaches_no_majority() {
+    let mut engines = with_host_2_cut_off();
+    let term = engines.status(1).term;
+    engines.operate(1, OperationKind::Resign { term, has_failed: true });
+    engines.run(5 * TICK);
+    assert_eq!((engines.status(1).leader, engines.status(1).term), (Some(3), term + 1));
 }
 
 #[test]

@@ -130,13 +130,21 @@ impl Running {
             && self.can_commit(context)
     }
 
-    /// Whether a voter is preferred, and reaches enough voters to win its election. Hosts with a
-    /// protocol version below 3 do not report how many they reach.
+    /// Whether a voter is preferred, and reaches enough voters to win its election.
     fn may_return_to(&self, voter: &Member, context: &Context) -> bool {
-        let reached = self.observe(voter, context).health_report.live_voters as usize;
-        context.prefers(voter.host)
-            && (reached > self.voters().count() / 2
-                || !reports_health(self.route_of(voter), context))
+        context.prefers(voter.host) && self.may_win(voter, context)
+    }
+
+    /// Whether a voter reaches enough voters to win its election.
+    fn may_win(&self, voter: &Member, context: &Context) -> bool {
+        self.reaches(voter, self.voters().count() / 2 + 1, context)
+    }
+
+    /// Whether a voter reaches `count` voters, including itself. Hosts with a protocol version
+    /// below 3 do not report how many they reach, and are assumed to reach all.
+    fn reaches(&self, voter: &Member, count: usize, context: &Context) -> bool {
+        self.observe(voter, context).health_report.live_voters as usize >= count
+            || !reports_health(self.route_of(voter), context)
     }
 
     /// Plans the end of `term`, if this member still leads in it.
@@ -270,9 +278,12 @@ impl Running {
             };
             // A failing task goes round the voters. Each group breaks other ties differently.
             let turn = (reason == Reason::Resigned).then(|| voter.id.0.wrapping_sub(self.own.0));
-            let is_preferred = self.may_return_to(voter, context);
+            let may_win = self.may_win(voter, context);
+            let is_preferred = may_win && context.prefers(voter.host);
             let rank = (
                 voter.leaving.is_none(),
+                // A voter that cannot win only deposes this leader, however healthy it is.
+                may_win,
                 Reverse((health, turn)),
                 // A hand-over waits for a preferred voter only if that is healthy.
                 is_preferred && is_fit,
