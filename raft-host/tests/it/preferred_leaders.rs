@@ -139,6 +139,45 @@ fn a_preferred_voter_that_reaches_no_majority_is_not_offered_the_group() {
 }
 
 #[test]
+fn a_preferred_voter_that_reaches_fewer_voters_than_the_leader_is_not_offered_the_group() {
+    let mut engines = Engines::founded_with(5, 1, prefer_1_and_2);
+    // The link between two sites fails. Only host 5 still reaches both.
+    [[1, 3], [1, 4], [2, 3], [2, 4]].into_iter().for_each(|hosts| engines.part(hosts));
+    transfer(&mut engines, 5);
+    engines.run(2 * ELECTION_TIMEOUT);
+    check_left_alone(&mut engines, 5);
+    engines.write(3, "x");
+    engines.run_until(Engines::rests);
+
+    engines.parted.clear();
+    let took = engines.run_until(|engines| matches!(engines.status(5).leader, Some(1 | 2)));
+    assert!(took <= RETURN_TIME, "{took:?}");
+}
+
+#[test]
+fn a_group_is_returned_once_the_leader_too_has_lost_a_voter() {
+    let mut engines = Engines::founded_with(5, 1, prefer_1);
+    engines.part([1, 4]);
+    transfer(&mut engines, 5);
+    engines.run(2 * ELECTION_TIMEOUT);
+    check_left_alone(&mut engines, 5);
+
+    engines.stop(4);
+    let took = engines.run_until(|engines| led(engines, 1) == 1);
+    assert!(took <= RETURN_TIME, "{took:?}");
+}
+
+#[test]
+fn a_resting_group_is_not_returned_after_the_preferred_voter_has_lost_a_link() {
+    let mut engines = Engines::founded_with(5, 1, prefer_1);
+    transfer(&mut engines, 5);
+    engines.run_until(Engines::rests);
+    engines.part([1, 4]);
+    engines.run(ELECTION_TIMEOUT);
+    check_left_alone(&mut engines, 5);
+}
+
+#[test]
 fn a_leader_keeps_its_group_while_too_few_voters_could_store_a_vote() {
     let mut engines = Engines::founded_with(5, 1, prefer_1);
     transfer(&mut engines, 5);

@@ -130,9 +130,13 @@ impl Running {
             && self.can_commit(context)
     }
 
-    /// Whether a voter is preferred, and reaches enough voters to win its election.
+    /// Whether a voter is preferred, and reaches as many voters as this leader. With fewer, a
+    /// return would cut off a voter that has service now.
     fn may_return_to(&self, voter: &Member, context: &Context) -> bool {
-        context.prefers(voter.host) && self.may_win(voter, context)
+        let own = self.observe_self(context).health_report.live_voters as usize;
+        context.prefers(voter.host)
+            && self.may_win(voter, context)
+            && self.reaches(voter, own, context)
     }
 
     /// Whether a voter reaches enough voters to win its election.
