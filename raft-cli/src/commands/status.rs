@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::advice;
 use crate::arguments::Arguments;
 use crate::failure::{Failure, Result, for_tool};
-use crate::output::{Output, cell, items, named, table};
+use crate::output::{Output, all_named, cell, items, named, table};
 use crate::running::{Running, id_of};
 use crate::stopped::Stopped;
 use crate::target::Target;
@@ -87,6 +87,7 @@ fn of_running(running: &Running) -> Output {
     let header = ["group", "state", "leader", "term", "commit", "applied", "commands", "version"];
     let mut output = Output::new(status.clone())
         .line(format!("Host {host} runs at {address}. Groups that are ready: {ready} of {count}."))
+        .lines(preferred_leaders(status))
         .lines(host_remarks(status))
         .line("")
         .table(header, groups.iter().map(row));
@@ -97,6 +98,13 @@ fn of_running(running: &Running) -> Output {
     with_remarks(output, groups, advice::about_members(groups, status, &running.folder))
         .lines((!troubles.is_empty()).then(String::new))
         .lines(troubles)
+}
+
+/// Names the preferred leaders, if the host has some. Hosts up to 0.1.8 do not report them.
+fn preferred_leaders(status: &Value) -> Option<String> {
+    let hosts = items(&status["preferred_leaders"]);
+    (!hosts.is_empty())
+        .then(|| format!("The option `preferred_leaders` lists {}.", all_named("host", hosts)))
 }
 
 /// Returns messages about host-wide problems, which the per-group status does not show.
@@ -279,6 +287,11 @@ mod tests {
         assert_eq!(remarks(-1, 21), "The certificate has expired: renew it.");
         assert!(remarks(20, 21).starts_with("The certificate expires in 20 to 21 days"));
         assert!(remarks(21, -1).starts_with("The authority has expired"));
+    }
+
+    #[test]
+    fn a_host_that_does_not_report_preferred_leaders_gets_no_line_about_them() {
+        assert_eq!(preferred_leaders(&json!({ "host": 1 })), None);
     }
 
     #[test]

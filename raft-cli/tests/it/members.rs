@@ -145,6 +145,19 @@ fn removing_a_non_member_fails_without_the_data_loss_warning() {
 }
 
 #[test]
+fn status_shows_the_preferred_leaders_of_a_host_that_has_some() {
+    let mut site = Site::started(1);
+    assert!(!site.expect(0, "status 1").text().contains("preferred_leaders"));
+    assert_eq!(site.expect(0, "status 1 --json").json()["preferred_leaders"], json!([]));
+    site.stop(1);
+    let mut options = site.options(1);
+    options.preferred_leaders = vec![9, 1, 9];
+    site.start_with("1", &options);
+    site.until("status 1").says("The option `preferred_leaders` lists hosts 1, 9.");
+    assert_eq!(site.expect(0, "status 1 --json").json()["preferred_leaders"], json!([1, 9]));
+}
+
+#[test]
 fn status_shows_the_connection_error_of_a_member_until_it_is_removed() {
     let mut site = Site::started(1);
     let mut options = site.options(2);

@@ -37,6 +37,9 @@ pub(crate) struct Link {
     /// address the group has not replicated yet.
     pub(crate) first_addresses: BTreeMap<u64, String>,
     pub(super) hand_over_timeout: Duration,
+    /// The option `preferred_leaders`, which the CLI shows.
+    #[cfg(unix)]
+    pub(super) preferred_leaders: BTreeSet<u64>,
     /// The member removals that this host has requested, as `(group, host)` pairs. A pair is
     /// forgotten when the removal is refused, or when this host adds the removed host to the group
     /// again.
@@ -106,6 +109,8 @@ impl Link {
             is_network_allowed: options.is_network_allowed(),
             first_addresses,
             hand_over_timeout: options.election_timeout.saturating_mul(2),
+            #[cfg(unix)]
+            preferred_leaders: options.preferred_leaders.iter().copied().collect(),
             removals: Mutex::default(),
             handles: Mutex::default(),
             wishes: Mutex::default(),

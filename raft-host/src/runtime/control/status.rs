@@ -42,5 +42,6 @@ pub(crate) fn status(link: &Link, wanted: &[u64]) -> String {
         ("groups", &json::array(&groups)),
         ("unopened_groups", &json::array(&unopened)),
         ("left_groups", &json::array(&left)),
+        ("preferred_leaders", &json::array(&Vec::from_iter(&link.preferred_leaders))),
     ])
 }
