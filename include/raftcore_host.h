@@ -381,7 +381,8 @@ typedef int32_t raftcore_first_start;
 /// The host bootstraps the group if the host is listed in the members option, and otherwise waits
 /// to be added. An empty data folder can also mean that the group already exists and this host has
 /// lost its disk. So before bootstrapping, the host waits 2.5 election timeouts for members of an
-/// existing group to connect.
+/// existing group to connect. It waits at least 2.5 s, unless its own address and those of all
+/// members are loopback IP addresses or localhost.
 #define RAFTCORE_FIRST_START_AUTO 0
 /// The host founds (bootstraps) a new group without the wait of RAFTCORE_FIRST_START_AUTO. That
 /// wait protects a host that has lost its disk from creating its group a second time. So use this

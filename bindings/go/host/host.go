@@ -132,6 +132,8 @@ const (
 	// FirstStartAuto bootstraps the group if Members lists this host, and otherwise waits to be
 	// added. An empty data folder may also mean that the host has lost its disk. So before it
 	// bootstraps, the host waits 2.5 election timeouts for members of an existing group to connect.
+	// It waits at least 2.5 s, unless its own address and all of Members are loopback IP addresses
+	// or localhost.
 	FirstStartAuto FirstStart = iota
 	// FirstStartFound bootstraps (founds) the group immediately. Unlike FirstStartAuto, it does not
 	// wait for members of an existing group to connect. Pass it only for the cluster's very first

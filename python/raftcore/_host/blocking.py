@@ -97,7 +97,9 @@ class Host:
     Pass this only for the cluster's very first start. With "join", it waits to be added, which is
     the safe choice afterwards. With "auto", a host listed in `members` first waits up to 2.5
     election timeouts. It creates the group unless members of an existing group connect in that
-    time. Hosts with different `cluster` names refuse each other's connections.
+    time. That wait is at least 2.5 seconds, unless the host's own address and all of `members` are
+    loopback IP addresses or `localhost`. Hosts with different `cluster` names refuse each other's
+    connections.
 
     `balance_leaders` spreads the leaders of the groups over the hosts. `metadata`, at most 1024
     bytes, appears in this member's status on all hosts. `persist_interval` is the maximum number of

@@ -34,7 +34,8 @@ pub type raftcore_first_start = i32;
 /// The host bootstraps the group if the host is listed in the members option, and otherwise waits
 /// to be added. An empty data folder can also mean that the group already exists and this host has
 /// lost its disk. So before bootstrapping, the host waits 2.5 election timeouts for members of an
-/// existing group to connect.
+/// existing group to connect. It waits at least 2.5 s, unless its own address and those of all
+/// members are loopback IP addresses or localhost.
 pub const RAFTCORE_FIRST_START_AUTO: raftcore_first_start = 0;
 /// The host founds (bootstraps) a new group without the wait of RAFTCORE_FIRST_START_AUTO. That
 /// wait protects a host that has lost its disk from creating its group a second time. So use this

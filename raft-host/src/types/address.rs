@@ -81,6 +81,15 @@ impl<'a> Address<'a> {
         self.name().rsplit('.').next().is_some_and(|last| last.eq_ignore_ascii_case("localhost"))
     }
 
+    /// Whether a text has a loopback IP address, or the name `localhost` itself. No name is
+    /// resolved, and some resolvers send the names below `localhost` to other machines.
+    pub(crate) fn is_loopback(text: &str) -> bool {
+        Address::parse(text).is_ok_and(|it| {
+            it.ip().is_some_and(|ip| ip.is_loopback())
+                || it.name().eq_ignore_ascii_case("localhost")
+        })
+    }
+
     /// Whether both addresses certainly refer to the same socket. No name is resolved.
     pub(crate) fn is_same(&self, other: &Address<'_>) -> bool {
         let is_same_ip = self.ip().is_some() && self.ip() == other.ip() && !self.host.contains('%');

@@ -20,7 +20,8 @@ pub enum FirstStart {
     /// The host creates the group if `members` lists the host, and otherwise waits to be added. A
     /// host that has lost its disk looks like a new host, although its group already exists. So
     /// before creating the group, the host waits 2.5 election timeouts for members of an existing
-    /// group to connect.
+    /// group to connect. It waits at least 2.5 s, unless its own address and all of `members` are
+    /// loopback IP addresses or `localhost`.
     #[default]
     Auto,
     /// The host creates the group immediately. Unlike with `Auto`, it does not wait for members of

@@ -5,9 +5,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use raftcore_host::engine::{Ask, CommandKind, OperationKind, add_member};
-use raftcore_host::{FirstStart, Status, recover_lost_quorum_on};
+use raftcore_host::{FirstStart, Options, Status, recover_lost_quorum_on};
 use raftcore_log::{Folder, SimDisk};
 
 use crate::engines::{Call, Engines};
@@ -180,6 +181,22 @@ fn a_host_that_lists_too_few_initial_members_waits_until_its_list_is_corrected()
             open_second(&mut engines, host, &[1, 2, 3]);
         }
         write_in_second(&mut engines, 3, "together");
+    }
+}
+
+#[test]
+fn a_founder_on_a_network_waits_long_enough_for_a_repeated_dial() {
+    for (address, timeout_millis, wait_millis) in
+        [("host-1:1", 300, 2500), ("host-1:1", 2000, 5000), ("127.0.0.1:1", 300, 750)]
+    {
+        let [timeout, wait] = [timeout_millis, wait_millis].map(Duration::from_millis);
+        let mut options = Options::new(1, [(1, address)]);
+        options.election_timeout = timeout;
+        (options.log.segment_bytes, options.log.reserve_bytes) = (256 << 10, 256 << 10);
+        let mut engines = Engines::on_disks(options, 1, BTreeMap::new());
+        engines.start(1);
+        let took = engines.run_until(|engines| engines.status(1).member != 0);
+        assert!((wait..wait + timeout / 2).contains(&took), "{address}: {took:?}");
     }
 }
 

@@ -35,6 +35,7 @@ use super::queues::pages::Pages;
 use super::shared_status::SharedStatus;
 use super::snapshots::incoming::Incoming;
 use crate::engine::replay_file::ReplayFile;
+use crate::types::address::Address;
 use crate::types::error::Error;
 use crate::types::event::Event;
 use crate::types::options::{FirstStart, Options};
@@ -47,6 +48,9 @@ const MAX_CLUSTER_BYTES: usize = 255;
 /// The largest allowed `max_request_bytes`. That option limits the table of request ids, which
 /// deduplicates commands and is stored in the snapshot header.
 const MAX_REQUEST_BYTES: u64 = 1 << 30;
+/// The shortest founding wait on a network. TCP repeats a lost SYN only after a second, however
+/// short the election timeout is.
+const MIN_FOUNDING_WAIT: Duration = Duration::from_millis(2500);
 
 /// The logic of a host, without sockets, threads or a clock.
 pub struct Engine {
@@ -171,15 +175,17 @@ fn check_options(options: &Options) -> Result<(), Error> {
 /// An initial member with an empty disk cannot tell whether this is its first start or it has lost
 /// its disk. So it waits in case an existing group contacts it. The wait is long enough for the
 /// other members to redial and complete a handshake. All groups share one wait, which begins when
-/// the host starts.
-fn founding_wait(options: &Options) -> Option<Duration> {
+/// the host starts. `address` is the address that the host advertises.
+fn founding_wait(options: &Options, address: &str) -> Option<Duration> {
     let listen = options.listen_address();
     let is_port_random =
         options.address.is_none() && listen.is_some_and(|address| address.trim().ends_with(":0"));
     if options.first_start == FirstStart::Found || is_port_random {
         return None;
     }
-    Some(options.election_timeout * 5 / 2)
+    let wait = options.election_timeout * 5 / 2;
+    let mut addresses = options.members.values().map(String::as_str).chain([address]);
+    Some(if addresses.all(Address::is_loopback) { wait } else { wait.max(MIN_FOUNDING_WAIT) })
 }
 
 impl Engine {
@@ -195,7 +201,7 @@ impl Engine {
         let host = HostId(options.id);
         let (disk, stored) = Disk::open(folder, options, address, mix(seed))
             .map_err(|failure| Error::from(&failure))?;
-        let founding_wait = founding_wait(options);
+        let founding_wait = founding_wait(options, address);
         let given = options.members.iter().filter(|(id, _)| **id != options.id);
         let directory = Directory::new(given.map(|(id, address)| (HostId(*id), address.clone())));
         let cluster = options.cluster.clone();
@@ -357,6 +363,24 @@ mod tests {
             (options.log.segment_bytes, options.log.reserve_bytes) = (32 << 10, 32 << 10);
             let folder = Folder::open_on(Arc::new(SimDisk::new(1)), &options.log).unwrap();
             Engine::new(&options, folder, "", 1).unwrap().context
+        }
+    }
+
+    #[test]
+    fn the_founding_wait_is_short_only_if_all_addresses_are_loopback() {
+        for (own, other, millis) in [
+            ("127.0.0.1:1", "127.0.0.2:1", 750),
+            ("LocalHost:1", "[::1]:2", 750),
+            ("127.0.0.1:1", "10.0.0.2:1", 2500),
+            ("127.0.0.1:1", "db.localhost:1", 2500),
+            ("10.0.0.1:1", "127.0.0.2:1", 2500),
+            // The host listens on all interfaces, and advertises no address.
+            ("", "127.0.0.2:1", 2500),
+        ] {
+            let mut options = Options::new(1, [(1, "127.0.0.1:1"), (2, other)]);
+            options.election_timeout = Duration::from_millis(300);
+            let expected = Some(Duration::from_millis(millis));
+            assert_eq!(founding_wait(&options, own), expected, "{own:?} and {other:?}");
         }
     }
 }
