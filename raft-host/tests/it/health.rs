@@ -202,6 +202,19 @@ fn leader_balancing_skips_a_host_with_a_full_disk() {
 }
 
 #[test]
+fn leader_balancing_skips_a_voter_that_reaches_no_majority() {
+    let mut engines = Engines::founded_with(5, 10, |options| options.balance_leaders = true);
+    [3, 4, 5].into_iter().for_each(|host| engines.part([2, host]));
+    engines.run(30 * ELECTION_TIMEOUT);
+    let terms = |engines: &Engines| -> u64 {
+        engines.sides[&1].outside.metrics.groups.iter().map(|status| status.term).sum()
+    };
+    let before = terms(&engines);
+    engines.run(20 * ELECTION_TIMEOUT);
+    assert_eq!(terms(&engines), before);
+}
+
+#[test]
 fn a_joining_member_is_not_promoted_while_its_state_machine_hangs() {
     let mut engines = Engines::founded(1);
     engines.write(1, "a");

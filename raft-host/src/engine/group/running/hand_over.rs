@@ -325,12 +325,13 @@ impl Running {
         self.confirmations.confirms(route, wanted, &context.peers.directory)
     }
 
-    /// On the leader: the other healthy voters whose removal is not pending.
+    /// On the leader: the other healthy voters that can win, and whose removal is not pending.
     pub(crate) fn successors(&self, context: &Context) -> impl Iterator<Item = &Member> {
         self.voters().filter(|voter| {
             voter.id != self.own
                 && voter.leaving.is_none()
                 && self.health_of(voter, context) == Health::Healthy
+                && self.may_win(voter, context)
         })
     }
 
