@@ -135,6 +135,24 @@ fn an_idle_group_replaces_a_failed_leader_without_any_client_call() {
 }
 
 #[test]
+fn a_call_on_a_follower_does_not_delay_the_election_after_the_leader_went_silent() {
+    let [without, with] = [false, true].map(|calls| {
+        let mut engines = Engines::founded(3);
+        for follower in [2, 3] {
+            engines.hold(1, follower, true);
+            engines.parted.push([1, follower]);
+        }
+        engines.run(ELECTION_TIMEOUT * 6 / 10);
+        if calls {
+            engines.propose(2, "a");
+            engines.ask(3, Ask::Read(Vec::new()));
+        }
+        engines.run_until(|engines| matches!(engines.status(2).leader, Some(2 | 3)))
+    });
+    assert!(with <= without, "{with:?} instead of {without:?}");
+}
+
+#[test]
 fn a_quick_restart_of_the_leader_causes_a_new_election() {
     let mut engines = Engines::founded(3);
     let term = engines.status(2).term;

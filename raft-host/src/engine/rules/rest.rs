@@ -13,6 +13,9 @@
 //! * A member that has just started may not know the leader. So even an idle leader periodically
 //!   sends a heartbeat to each unresponsive member whose host is live.
 //!
+//! A call wakes only a leader. A follower passes the call on, and wakes when the leader replies. If
+//! it woke at once, its election timer would ignore how long the leader has been silent.
+//!
 //! A removed member gets no heartbeats either. So this rule, which knows how long the leader has
 //! been silent, also decides when a follower asks whether it was removed.
 
