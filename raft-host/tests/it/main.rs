@@ -28,6 +28,7 @@ mod leader_tasks;
 mod log_warnings;
 mod lost_disks;
 mod machines;
+mod marks;
 mod members;
 mod metrics;
 mod network;

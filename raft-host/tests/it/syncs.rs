@@ -10,14 +10,14 @@ use crate::engines::{Call, Engines, TICK};
 use crate::health::fill_disks;
 use crate::pair::{ELECTION_TIMEOUT, Outside};
 
-const SYNC: Duration = Duration::from_millis(10);
+pub(crate) const SYNC: Duration = Duration::from_millis(10);
 
-fn outside(engines: &mut Engines, host: u64) -> &mut Outside {
+pub(crate) fn outside(engines: &mut Engines, host: u64) -> &mut Outside {
     &mut engines.sides.get_mut(&host).unwrap().outside
 }
 
 /// Starts hosts with two groups, both led by host 1. The hosts in `slow` have slow disks.
-fn with_slow_disks(hosts: u64, slow: &[u64], change: fn(&mut Options)) -> Engines {
+pub(crate) fn with_slow_disks(hosts: u64, slow: &[u64], change: fn(&mut Options)) -> Engines {
     let mut engines = Engines::founded_with(hosts, 2, change);
     engines.write(1, "a");
     engines.run(2 * ELECTION_TIMEOUT);
@@ -28,7 +28,7 @@ fn with_slow_disks(hosts: u64, slow: &[u64], change: fn(&mut Options)) -> Engine
 /// Writes to group 1 so often that a slow follower always has unsynced entries, until the condition
 /// holds. Returns how long that took.
 #[track_caller]
-fn write_until(engines: &mut Engines, is_so: impl Fn(&Engines) -> bool) -> Duration {
+pub(crate) fn write_until(engines: &mut Engines, is_so: impl Fn(&Engines) -> bool) -> Duration {
     let start = engines.now;
     while !is_so(engines) {
         assert!(engines.now < start + 3 * ELECTION_TIMEOUT, "timed out in virtual time");
@@ -38,13 +38,18 @@ fn write_until(engines: &mut Engines, is_so: impl Fn(&Engines) -> bool) -> Durat
     engines.now - start
 }
 
-fn time_to_succeed(engines: &mut Engines, call: Call) -> Duration {
+pub(crate) fn time_to_succeed(engines: &mut Engines, call: Call) -> Duration {
     let took = engines.run_until(|engines| engines.answer(call).is_some());
     engines.wait(call).unwrap();
     took
 }
 
-fn local_read() -> OperationKind {
+/// Makes a member wait for its own syncs, because a mark is always due.
+const fn always_persist(options: &mut Options) {
+    options.persist_interval = Some(Duration::ZERO);
+}
+
+pub(crate) fn local_read() -> OperationKind {
     OperationKind::Read { reader: Reader::Query(Vec::new()), min_index: Some(0) }
 }
 
@@ -97,15 +102,54 @@ fn a_read_waits_at_most_a_tick_for_entries_that_are_not_committed() {
 }
 
 #[test]
-fn a_member_applies_only_what_it_has_synced() {
+fn a_member_applies_what_the_others_have_synced() {
     for (slow, fast) in [(1, 2), (2, 1)] {
         let mut engines = with_slow_disks(3, &[slow], |_| {});
-        let write = engines.propose(fast, "b");
-        assert_eq!(time_to_succeed(&mut engines, write), Duration::ZERO);
+        for (host, command) in [(fast, "b"), (slow, "c"), (slow, "d")] {
+            let write = engines.propose(host, command);
+            assert_eq!(time_to_succeed(&mut engines, write), Duration::ZERO);
+        }
         let read = engines.ask(slow, Ask::Read(Vec::new()));
-        assert_eq!(time_to_succeed(&mut engines, read), SYNC);
-        assert_eq!(engines.wait(read).unwrap(), b"a b");
+        assert_eq!(engines.answer(read), Some(&Ok(b"a b c d".into())));
     }
+}
+
+#[test]
+fn a_follower_applies_an_entry_that_is_committed_before_its_sync_begins() {
+    let mut engines = with_slow_disks(3, &[2], |_| {});
+    engines.hold(1, 2, true);
+    let write = engines.propose(2, "b");
+    engines.hold(1, 2, false);
+    assert_eq!(time_to_succeed(&mut engines, write), Duration::ZERO);
+}
+
+#[test]
+fn a_leader_with_a_fifth_of_the_others_bandwidth_keeps_its_syncs_short() {
+    const BYTES_PER_MICROSECOND: [(u64, usize); 3] = [(1, 20), (2, 100), (3, 100)];
+    // A new log file would need a sync that blocks, which takes no time here.
+    let mut engines = with_slow_disks(3, &[1, 2, 3], |it| it.log.segment_bytes = 16 << 20);
+    let command = format!("forget:{}", "x".repeat(16_000));
+    let mut writes = engines.propose_many(1, &command, 16);
+    // By host: the start of its last sync, and the bytes that each follower had got by then.
+    let mut sealed = [(Duration::ZERO, engines.bytes_sent / 2); 3];
+    let (term, end) = (engines.status(1).term, engines.now + 4 * TICK);
+    while engines.now < end {
+        for ((host, speed), last) in BYTES_PER_MICROSECOND.into_iter().zip(&mut sealed) {
+            let bytes = engines.bytes_sent / 2;
+            let sync = outside(&mut engines, host).sync.as_mut();
+            let Some((_, began, time)) = sync.filter(|it| it.1 > last.0) else { continue };
+            *time = Duration::from_micros(1000 + ((bytes - last.1) / speed) as u64);
+            *last = (*began, bytes);
+            assert!(*time < TICK, "a sync of host {host} takes {time:?}");
+        }
+        engines.run(Duration::from_micros(500));
+        writes.retain(|write| engines.answer(*write).is_none_or(Result::is_err));
+        if writes.is_empty() {
+            writes = engines.propose_many(1, &command, 16);
+        }
+    }
+    assert_eq!(engines.status(1).term, term);
+    assert!(engines.status(1).commands > 300, "{} commands", engines.status(1).commands);
 }
 
 #[test]
@@ -117,7 +161,7 @@ fn an_entry_that_arrives_during_a_sync_is_acknowledged_after_the_next() {
 
 #[test]
 fn commands_that_arrive_during_a_sync_share_the_next_entry() {
-    let mut engines = with_slow_disks(3, &[1], |_| {});
+    let mut engines = with_slow_disks(3, &[1, 2, 3], |_| {});
     let before = engines.status(1).applied;
     let writes = [1, 2, 3, 1].map(|host| engines.propose(host, "b"));
     assert_eq!(time_to_succeed(&mut engines, writes[3]), 2 * SYNC);
@@ -168,10 +212,17 @@ fn a_received_snapshot_is_restored_under_steady_writes() {
 #[test]
 fn a_followers_syncs_do_not_count_as_time_to_apply() {
     // The window shrinks if entries wait for a tenth of the timeout, which is half a sync.
-    let mut engines = with_slow_disks(3, &[2], |options| options.timeout = 5 * SYNC);
-    let burst = engines.propose_many(2, "forget:", 5000);
-    let took = write_until(&mut engines, |it| it.answer(burst[4999]).is_some());
-    assert!(took <= 12 * SYNC, "{took:?}");
+    let short_timeout: fn(&mut Options) = |options| options.timeout = 5 * SYNC;
+    let with_marks: fn(&mut Options) = |options| {
+        options.timeout = 5 * SYNC;
+        always_persist(options);
+    };
+    for change in [short_timeout, with_marks] {
+        let mut engines = with_slow_disks(3, &[2], change);
+        let burst = engines.propose_many(2, "forget:", 5000);
+        let took = write_until(&mut engines, |it| it.answer(burst[4999]).is_some());
+        assert!(took <= 12 * SYNC, "{took:?}");
+    }
 }
 
 #[test]
@@ -194,12 +245,12 @@ fn a_sync_is_timed_once_and_by_the_thread_that_runs_it() {
 }
 
 #[test]
-fn the_engine_waits_for_a_sync_that_has_run_for_a_tick() {
+fn the_engine_waits_for_a_sync_that_has_run_for_three_ticks() {
     let mut engines = with_slow_disks(1, &[], |_| {});
     outside(&mut engines, 1).sync_time = Some(100 * ELECTION_TIMEOUT);
     engines.run(TICK / 3);
     let write = engines.propose(1, "b");
-    assert_eq!(time_to_succeed(&mut engines, write), TICK);
+    assert_eq!(time_to_succeed(&mut engines, write), 3 * TICK);
 }
 
 #[test]
@@ -285,20 +336,21 @@ fn followers_with_little_space_take_a_large_entry_beside_a_busy_group() {
 }
 
 #[test]
-fn syncs_block_on_a_disk_that_is_tight_or_takes_a_tick() {
+fn syncs_block_on_a_disk_that_is_tight_or_usually_takes_a_tick() {
     let mut engines = with_slow_disks(2, &[2], |_| {});
     let disk = &engines.disks[&2];
     disk.set_capacity(Some(disk.used() + 600_000));
     engines.run(3 * TICK);
     outside(&mut engines, 1).sync_time = Some(TICK);
-    engines.write(1, "b");
-    let write = engines.propose(1, "c");
-    assert_eq!(time_to_succeed(&mut engines, write), Duration::ZERO);
+    for time in [TICK, TICK, Duration::ZERO] {
+        let write = engines.propose(1, "b");
+        assert_eq!(time_to_succeed(&mut engines, write), time);
+    }
 }
 
 #[test]
 fn a_state_machine_is_not_late_for_entries_that_wait_for_a_sync() {
-    let mut engines = with_slow_disks(3, &[], |_| {});
+    let mut engines = with_slow_disks(3, &[], always_persist);
     outside(&mut engines, 2).sync_time = Some(TICK * 9 / 10);
     let mut timeouts = 0;
     for _ in 0..10 {

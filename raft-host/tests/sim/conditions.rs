@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use raftcore_host::engine::Job;
 use raftcore_host::testing::parts::{Conditions, End, MILLIS, SECONDS};
 
+use crate::disks::tail;
 use crate::operator::Moment;
 use crate::plan::Feature;
 use crate::simulator::{Event, Simulator};
@@ -37,6 +38,11 @@ impl Conditions for Simulator {
             }
         }
         (at + time).max(hangs_until)
+    }
+
+    fn disk_time(&mut self, _host: usize, usual: u64) -> u64 {
+        let stall = self.has_disk_tails().then(|| tail(&mut self.world.random, 3));
+        stall.flatten().unwrap_or(0).max(usual)
     }
 
     fn reaction_time(&mut self) -> u64 {

@@ -500,6 +500,9 @@ pub(crate) mod known_faults {
     use crate::episodes::FailedCall;
     use crate::simulator::Simulator;
 
+    /// A member that keeps up is this many entries behind at most.
+    const FEW_ENTRIES: u64 = 3;
+
     fn is_forgiven(name: &str) -> bool {
         !std::env::var("HOST_SIM_STRICT").is_ok_and(|all| all.split(',').any(|it| it == name))
     }
@@ -517,12 +520,22 @@ pub(crate) mod known_faults {
     ///
     /// `HOST_SIM_STRICT=stays-behind HOST_SIM_OPERATOR=overload HOST_SIM_SEED=48`
     pub(crate) fn is_sent_while_behind(call: &FailedCall, lag: u64) -> bool {
-        // A member that keeps up is this many entries behind at most.
-        const FEW_ENTRIES: u64 = 3;
         call.is_behind_overload
             && call.kind == ErrorKind::OutcomeUnknown
             && lag > FEW_ENTRIES
             && is_forgiven("stays-behind")
+    }
+
+    /// A write may be refused long after an overload, on a member that has paused for its backlog
+    /// and is still behind. That needs a tiny `snapshot_bytes`.
+    ///
+    /// `HOST_SIM_STRICT=paused HOST_SIM_OPERATOR=all HOST_SIM_SEED=11`
+    pub(crate) fn is_refused_after_pause(call: &FailedCall, lag: u64) -> bool {
+        call.follows_overload
+            && call.follows_pause
+            && call.kind == ErrorKind::NotAccepted
+            && lag > FEW_ENTRIES
+            && is_forgiven("paused")
     }
 
     /// An overload may make a healthy member unready, even the leader. A write that waited behind

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use raftcore_host::testing::parts::{MILLIS, SECONDS};
 use raftcore_log::{Disk, ErrorKind, Folder, PowerLoss};
 
-use crate::disks::MAX_HEALTHY_LATENCY;
+use crate::disks::{MAX_HEALTHY_LATENCY, SHORTEST_TAIL};
 use crate::failure::check;
 use crate::history::lock;
 use crate::host::LINK_LATENCY;
@@ -120,6 +120,21 @@ impl Simulator {
         if planned.is_some_and(|at| at > next) && self.random.percent(5) {
             disk.fail_power_at(next);
             *planned = Some(next);
+        }
+    }
+
+    pub(crate) fn has_disk_tails(&self) -> bool {
+        self.has_faults && self.world.now >= self.quiet_until && self.plan.has(Feature::DiskTails)
+    }
+
+    /// Sometimes lets the power fail at the end of a sync that has stalled, before it has written.
+    pub(crate) fn fail_power_in_tail(&mut self, host: usize, due: u64) {
+        let is_tail = self.has_disk_tails() && due >= self.world.now + SHORTEST_TAIL;
+        if is_tail && host < HOSTS && !self.hosts[host].may_stop && self.random.percent(10) {
+            let (state, disk) = (&mut self.hosts[host], &self.world.hosts[host].disk);
+            let next = disk.operations() + 1;
+            disk.fail_power_at(next);
+            (state.power_fails_at, state.may_stop) = (Some(next), true);
         }
     }
 

@@ -89,6 +89,8 @@ pub(crate) struct HostState {
     /// When the host's state machines finish the work that they started while `apply` was slowed
     /// down. The host counts as unhealthy until this time.
     pub(crate) applies_until: u64,
+    /// When the host last warned that it accepts no entries until it has applied its backlog.
+    pub(crate) paused_at: u64,
     /// By group: whether the host's application has closed the group, or has not opened it yet.
     pub(crate) is_closed: [bool; GROUPS],
     /// The group that the host's application will open late at its next start, and the delay.
@@ -106,7 +108,8 @@ impl HostState {
     pub(crate) fn new(place: usize, host: &mut SimHost, plan: &Plan, random: &mut Random) -> Self {
         host.drift = random.between(0, 2000);
         host.date_error = random.between(0, MAX_SKEW) as i64;
-        let cloud_latency = cloud_latency(plan.seed, place);
+        // Only the syncs of a cloud disk run in the background, and only odd seeds have those.
+        let cloud_latency = cloud_latency(plan.seed | plan.has(Feature::DiskTails) as u64, place);
         host.disk_latency = cloud_latency.unwrap_or(random.between(50, 500));
         // With `SlowDisk`, a leader would soon be deposed if every disk operation were slow. So on
         // most hosts, at most one disk operation between two reads of the clock takes virtual time.
@@ -144,6 +147,7 @@ impl HostState {
             apply_time: 0,
             apply_calls: Arc::default(),
             applies_until: 0,
+            paused_at: 0,
             is_closed: [false; GROUPS],
             late_group: None,
             had_space_at: 0,
@@ -318,6 +322,9 @@ impl Simulator {
             && reason.starts_with("no snapshot was made")
         {
             self.hosts[host].watches[*group as usize - 1].on_attempt(self.world.now, &self.plan);
+        }
+        if matches!(event, HostEvent::Warning { reason, .. } if reason.contains("its backlog")) {
+            self.hosts[host].paused_at = self.world.now;
         }
         if let Snapshot { group, index, what } = event {
             let (group, report) = (*group as usize - 1, Report::of(what));

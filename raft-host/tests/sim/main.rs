@@ -23,7 +23,9 @@
 //! | `harm`, `latency` | a separate run in which nobody is unwell, and nothing may go wrong |
 //! | `drain` | a separate run with a state that grows and shrinks on limited disks |
 //! | `promises` | a separate run that compares all replies with the disk, and cuts the power |
+//! | `tails` | a separate run with power cuts while a disk stalls, and a test of the calls' times |
 //! | `lasting` | a separate test of a lasting overload between distant hosts |
+//! | `competition` | a separate test of callers that compete with compare-and-sets |
 //! | `failover` | separate tests of killed leaders, and of leaders whose connections close |
 //! | `sites` | separate tests of `preferred_leaders`, with a far host or an unfit preferred one |
 //! | `exemptions` | every case in which a check is skipped, widened or forgiven, and why |
@@ -44,6 +46,7 @@
 //! | `HOST_SIM_TRACE=1` | Prints actions, faults and the main events; `2` prints all events. |
 
 mod clients;
+mod competition;
 mod conditions;
 mod crowd;
 mod disks;
@@ -71,6 +74,7 @@ mod simulator;
 mod sites;
 mod space;
 mod stubs;
+mod tails;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -83,6 +87,7 @@ use large_states::LargeStates;
 use plan::{Feature, Plan};
 use promises::Promises;
 use simulator::Simulator;
+use tails::Tails;
 
 fn number(name: &str) -> Option<u64> {
     let text = std::env::var(name).ok().filter(|text| !text.is_empty())?;
@@ -141,6 +146,15 @@ fn run(seed: u64, selection: &str) -> (u64, Result<u64, Failure>) {
         other_events += large.events;
         if result.is_err() || selection == "large-states" {
             return (other_events, result.map(|()| 0));
+        }
+    }
+    if plan.has(Feature::DiskTails) {
+        let mut tails = Tails::new(seed, trace_level);
+        let result = failure::catch(|| tails.run());
+        other_events += tails.events;
+        if let Err(failure) = result {
+            let text = format!("{} (in the separate run of disk-tails)", failure.text);
+            return (other_events, Err(Failure { text, ..failure }));
         }
     }
     if plan.has(Feature::ManyGroups) {

@@ -150,6 +150,9 @@ features! {
     OnDemand = ("on-demand", 30),
     /// A separate run with `snapshots_on_demand` comes first: see the module `large_states`.
     LargeStates = ("large-states", 15),
+    /// Cloud disks stall now and then, and the power may fail meanwhile. A separate run with such
+    /// disks comes first: see the module `tails`.
+    DiskTails = ("disk-tails", 30),
 }
 
 /// The features from this position on are drawn from a generator of their own. Add a new feature at

@@ -209,8 +209,9 @@ impl Harness for Simulator {
         }
     }
 
-    fn on_sync_begun(&mut self, host: usize, _due: u64) {
+    fn on_sync_begun(&mut self, host: usize, due: u64) {
         self.hasten_power_failure(host);
+        self.fail_power_in_tail(host, due);
     }
 
     fn after_turn(&mut self, host: usize) {

@@ -1,8 +1,8 @@
 //! Measures how long a member's committed entries wait to be applied.
 //!
-//! When the member gives the state machine a batch, it notes the last entry that is committed and
-//! synced, and times how long it takes to apply that far. This is called a round. It includes any
-//! wait for a thread or a lock, and no round trip.
+//! When the member gives the state machine a batch, it notes the last entry that may be applied,
+//! and times how long it takes to apply that far. This is called a round. It includes any wait for
+//! a thread or a lock, and no round trip.
 
 use std::time::Duration;
 

@@ -12,6 +12,7 @@ use crate::engine::sync_job::SyncJob;
 #[derive(Debug)]
 pub(crate) struct BackgroundSync {
     pub(crate) job: SyncJob,
+    pub(crate) began: Duration,
     /// From this time on, the engine waits for the sync.
     pub(crate) deadline: Duration,
 }
@@ -90,11 +91,11 @@ impl Disk {
 
     /// Seals all writes with their epoch, for another thread. After `None`, call
     /// [`sync`](Self::sync), which also reports any error.
-    pub(crate) fn seal(&mut self, deadline: Duration) -> Option<SyncJob> {
+    pub(crate) fn seal(&mut self, began: Duration, limit: Duration) -> Option<SyncJob> {
         self.raise_epoch().ok()?;
         let job = SyncJob::seal(&self.folder)?;
         self.space.admitted = 0;
-        self.background = Some(BackgroundSync { job: job.clone(), deadline });
+        self.background = Some(BackgroundSync { job: job.clone(), began, deadline: began + limit });
         self.is_sync_requested = false;
         Some(job)
     }

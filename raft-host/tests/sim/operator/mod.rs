@@ -304,6 +304,7 @@ impl Simulator {
             | Feature::ClusterNames
             | Feature::Idle
             | Feature::Balance
+            | Feature::DiskTails
             | Feature::Service => {}
         }
     }

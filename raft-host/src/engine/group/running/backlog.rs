@@ -18,12 +18,12 @@ pub(super) struct Backlog {
     /// The size of the unapplied entries, counting only those stored since this member started.
     /// `Context::backlog_bytes` is the sum of this field over all groups.
     pub(super) bytes: u64,
-    /// The commit index at the last tick, and how much of it was synced here.
+    /// The commit index at the last tick, and how much of it did not wait for a sync.
     commit: Index,
-    synced_commit: Index,
+    last_appliable: Index,
     pub(super) has_commit_advanced: bool,
-    /// Whether applying lags by more than a tick: some entries that were committed and synced at
-    /// the previous tick are still unapplied.
+    /// Whether applying lags by more than a tick: some entries that could be applied at the
+    /// previous tick are still unapplied.
     pub(super) is_late: bool,
     pub(super) is_too_long: bool,
 }
@@ -66,8 +66,8 @@ impl Running {
         let limit = limit.saturating_mul(if self.work.is_restoring { RESTORE_FACTOR } else { 1 });
         let limit = limit.min(context.disk.space.limits.backlog_bytes);
         self.backlog.has_commit_advanced = self.backlog.commit > commit;
-        self.backlog.is_late = applied < self.backlog.synced_commit;
-        self.backlog.synced_commit = self.synced_commit();
+        self.backlog.is_late = applied < self.backlog.last_appliable;
+        self.backlog.last_appliable = self.last_appliable();
         self.backlog.is_too_long = context.backlog_bytes > limit && self.backlog.is_late;
         if self.backlog.is_too_long
             && self.observe_self(context).lag.delay() > context.election_timeout()

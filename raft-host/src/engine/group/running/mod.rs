@@ -190,7 +190,7 @@ impl Running {
     /// Whether the group has work that can run immediately.
     pub(crate) fn has_work(&self, context: &Context) -> bool {
         let may_propose = self.replication.holds_commands && context.disk.background.is_none();
-        self.may_apply() || self.node.has_ready() || may_propose
+        self.may_apply(context) || self.node.has_ready() || may_propose
     }
 
     pub(crate) fn is_leader(&self) -> bool {
@@ -241,8 +241,8 @@ impl Running {
         self.node.hard_state().commit
     }
 
-    /// The last entry that is both committed and synced here, and so may be applied.
-    fn synced_commit(&self) -> Index {
+    /// The last committed entry that need not wait for this member's sync.
+    fn last_appliable(&self) -> Index {
         self.node.backlog().end.prev()
     }
 

@@ -40,6 +40,12 @@ pub(crate) struct Query {
     pub(crate) deadline: Duration,
 }
 
+impl Query {
+    pub(crate) const fn needs_persist(&self) -> bool {
+        matches!(self.reader, Reader::AfterPersist(_))
+    }
+}
+
 /// A batch of reads. A `Job` runs the reads one by one, while the engine keeps access to the batch.
 /// During a slow read, the engine can therefore deliver the results of finished reads, and time out
 /// the reads that still wait.
@@ -60,7 +66,7 @@ impl ReadBatch {
     }
 
     pub(crate) fn needs_persist(&self) -> bool {
-        lock(&self.0).waiting.iter().any(|query| matches!(query.reader, Reader::AfterPersist(_)))
+        lock(&self.0).waiting.iter().any(Query::needs_persist)
     }
 
     pub(super) fn run(&self, machine: &dyn StateMachine) {

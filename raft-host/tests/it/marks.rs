@@ -1,0 +1,102 @@
+//! A member may apply entries that it has not synced. What it persists, and the membership that it
+//! reports, must still never be ahead of its durable log.
+
+use std::time::Duration;
+
+use raftcore_host::Event;
+use raftcore_host::engine::{Ask, CommandKind, OperationKind, Reader};
+
+use crate::engines::{Engines, TICK};
+use crate::pair::ELECTION_TIMEOUT;
+use crate::syncs::{SYNC, local_read, outside, time_to_succeed, with_slow_disks, write_until};
+
+fn read_after_persist() -> OperationKind {
+    OperationKind::Read { reader: Reader::AfterPersist(Box::new(|| {})), min_index: Some(0) }
+}
+
+/// Each way to make a mark due on a host.
+const REQUESTS: [fn(&mut Engines, u64); 5] = [
+    |engines, host| _ = engines.propose(host, "persist"),
+    |engines, host| _ = engines.operate(host, OperationKind::Snapshot),
+    |engines, host| _ = engines.operate(host, OperationKind::Verify),
+    |engines, host| _ = engines.operate(host, read_after_persist()),
+    |engines, host| _ = engines.operate(host, OperationKind::Close { deletes: false }),
+];
+
+#[test]
+fn a_member_restarts_after_a_power_cut_while_a_mark_is_due() {
+    for (request, slow) in REQUESTS.into_iter().flat_map(|it| [(it, 1), (it, 2)]) {
+        let mut engines = with_slow_disks(3, &[slow], |_| {});
+        engines.write(slow, "b");
+        request(&mut engines, slow);
+        engines.run(SYNC / 2);
+        engines.stop(slow);
+        engines.start(slow);
+        assert!(engines.commands(slow).starts_with("a b"));
+    }
+}
+
+#[test]
+fn a_mark_waits_for_the_sync_while_reads_and_other_groups_go_on() {
+    for request in &REQUESTS[..4] {
+        let mut engines = with_slow_disks(3, &[2], |_| {});
+        let persists = engines.controls[&2].persist.passed();
+        engines.write(2, "b");
+        request(&mut engines, 2);
+        let calls = [
+            engines.operate(2, local_read()),
+            engines.ask_in(2, 2, Ask::Propose(CommandKind::Plain, b"x".into())),
+        ];
+        assert!(calls.iter().all(|call| matches!(engines.answer(*call), Some(Ok(_)))));
+        // A sync that blocks would take no time here.
+        let took = engines.run_until(|it| it.controls[&2].persist.passed() > persists);
+        assert!((SYNC..=2 * SYNC).contains(&took), "{took:?}");
+    }
+}
+
+#[test]
+fn a_member_that_is_always_ahead_of_its_log_stops_applying_for_a_mark() {
+    for request in &REQUESTS[..4] {
+        let mut engines = with_slow_disks(3, &[2], |_| {});
+        let (persists, start) = (engines.controls[&2].persist.passed(), engines.now);
+        write_until(&mut engines, |it| it.now > start + 3 * SYNC);
+        request(&mut engines, 2);
+        let took = write_until(&mut engines, |it| it.controls[&2].persist.passed() > persists);
+        assert!(took <= 3 * SYNC, "{took:?}");
+    }
+}
+
+#[test]
+fn a_persist_that_falls_due_during_a_sync_delays_no_call_before_its_end() {
+    let mut engines = with_slow_disks(3, &[], |options| options.persist_interval = Some(TICK));
+    outside(&mut engines, 2).sync_time = Some(2 * TICK);
+    engines.write(2, "b");
+    engines.run(TICK * 3 / 2);
+    let write = engines.propose(2, "c");
+    assert_eq!(time_to_succeed(&mut engines, write), Duration::ZERO);
+    assert_eq!(engines.controls[&2].stored().unwrap(), "a");
+    engines.run(3 * TICK);
+    assert_eq!(engines.controls[&2].stored().unwrap(), "a b c");
+}
+
+#[test]
+fn a_sole_voter_that_has_reported_a_removal_restarts_without_the_removed_host() {
+    let mut reported = 0;
+    for operation in 1..=8 {
+        let mut engines = Engines::founded(2);
+        outside(&mut engines, 1).events.clear();
+        let disk = &engines.disks[&1];
+        disk.fail_power_at(disk.operations() + operation);
+        let removal = Ask::Propose(CommandKind::RemoveMember, 2u64.to_le_bytes().into());
+        engines.ask(1, removal);
+        engines.run(2 * ELECTION_TIMEOUT);
+        let is_alone = |it: &Event| matches!(it, Event::Members { voters, .. } if voters == &[1]);
+        if outside(&mut engines, 1).events.iter().any(is_alone) {
+            reported += 1;
+            engines.stop_all();
+            engines.start(1);
+            engines.write(1, "a");
+        }
+    }
+    assert!((1..8).contains(&reported), "{reported}");
+}
