@@ -90,6 +90,10 @@ HOST_SECTIONS = {
         documentation, 1 s (`RTTMillisecond` 100, `ElectionRTT` 10), and a heartbeat every 0.1 s.
         All of them add a random time to the election timeout.
 
+        raftcore and hashicorp/raft have pre-vote by default. libraft gets it in all three tables,
+        with `raft_set_pre_vote`: without it, both survivors become candidates, and need a second
+        election. dragonboat has `CheckQuorum`, and no pre-vote.
+
         In raftcore and its last release, most outages are near one of two values, 50 ms apart. The
         median can be either, however many kills there are, so compare the means. They get more
         kills than the peers, which do not run during the additional kills.""",
@@ -113,10 +117,7 @@ HOST_SECTIONS = {
         `HeartbeatTimeout`, so it needs 1 to 3 s. Its `ElectionTimeout` only repeats an election.
 
         A follower of libraft or hashicorp/raft refuses its vote until its own timer has expired, so
-        these two wait for the later survivor. In libraft both survivors are then candidates, and
-        need a second election. Pre-vote avoids that, so this table turns it on with
-        `raft_set_pre_vote`. raftcore and hashicorp/raft have pre-vote by default. dragonboat has
-        `CheckQuorum`, and no pre-vote.""",
+        these two wait for the later survivor.""",
     ),
     RANDOM[10]: (
         "Random calls on a disk whose syncs take 10 ms",

@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from builds import PROGRAMS, RELEASE
+from builds import RELEASE
 from members import Cluster, Member, MemberError
 from tables import Figures, Results
 
@@ -29,8 +29,6 @@ CONTENDERS = {
 # median can be either after any number of kills, so the tables lead with the mean. That needs this
 # many times the kills of a peer.
 MORE_KILLS = 5
-# Without pre-vote, libraft's first election ends in a split vote.
-LOSS_OPTIONS = {"libraft": ["-pre-vote"]}
 # The time between the starts of the clusters that lose a machine.
 STAGGER_SECONDS = 1
 # The ranges of the random time for which a group writes, or is idle, before the kill. Both span
@@ -99,7 +97,7 @@ def kill_each(rows: Sequence[Row], folder: Path, ports: Iterator[int]) -> dict[R
 def lose_machine(name: str, folder: Path, port: int) -> Figures:
     """Stops the leader of a new cluster, which closes and refuses no connection. The cluster must
     not be idle first: a raftcore group that has rested may keep a fixed, short election timeout."""
-    with Cluster(name, folder, port, [*PROGRAMS[name], *LOSS_OPTIONS.get(name, [])]) as cluster:
+    with Cluster(name, folder, port) as cluster:
         cluster.leader().ask(ONE_WRITE)
         return kill_under_writes(cluster, signal.SIGSTOP)
 

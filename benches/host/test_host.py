@@ -12,7 +12,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest import mock
 
-from builds import PROGRAMS, SLOW_SYNCS, build  # first, because it extends the import path
+from builds import SLOW_SYNCS, build  # first, because it extends the import path
 
 import failover
 import slow_disk
@@ -145,15 +145,14 @@ class Figures(unittest.TestCase):
         self.assertEqual(len(failover.rows_of("failover", ["libraft"])), 3)
         self.assertEqual(failover.rows_of("one writer", ["libraft"]), [])
 
-    def test_only_the_loss_of_a_machine_has_options_and_stops_the_leader(self) -> None:
+    def test_only_the_loss_of_a_machine_stops_the_leader(self) -> None:
         with (
             mock.patch("failover.Cluster") as cluster,
             mock.patch("failover.kill") as kill,
             mock.patch("time.sleep"),
         ):
             failover.one_round(failover.rows_of("failover", ["libraft"]), Path())
-        programs = [call.args[3:] for call in cluster.call_args_list]
-        self.assertEqual(programs, [(), (), ([*PROGRAMS["libraft"], "-pre-vote"],)])
+        self.assertEqual([call.args[3:] for call in cluster.call_args_list], [(), (), ()])
         signals = [call.args[2:] for call in kill.call_args_list]
         self.assertEqual(signals, [(signal.SIGKILL,), (), (signal.SIGSTOP,)])
 
