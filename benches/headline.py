@@ -10,11 +10,11 @@ import pages
 import report
 from record import Run
 from report import OURS
-from tables import medians, number, prose
+from tables import medians, number, prose, series
 
 PICTURE = "docs/src/plots/host.svg"
 TEXT = """This is the host beside the best other library in C and in Go, in three processes on one
-machine that sync every write; each has its fastest calls and options, and the Go peers also get a
+machine that sync every write; each has its fastest calls and options, and the peers also get a
 batcher for writes ([conditions](docs/src/performance.md)). libraft is cowsql raft, formerly
 canonical/raft. {ahead} {behind}"""
 # For each language: its libraries, each with a pattern for the names of its contenders.
@@ -94,10 +94,6 @@ def of_core(run: Run) -> list[Pair]:
     """Compares the CPU time for a single entry."""
     rows = report.pick(run["parts"]["core"]["results"]["rows"], "W1", "batch=1", "cpu_ns_per_entry")
     return list(pairs({name: row["median"] for name, row in rows.items()}, CORES, min))
-
-
-def series(items: list[str]) -> str:
-    return " and ".join(items) if len(items) < 3 else f"{', '.join(items[:-1])}, and {items[-1]}"
 
 
 def text(run: Run) -> str:

@@ -10,7 +10,7 @@ from contenders import CONTENDERS
 from host.builds import RELEASE
 from host.loads import ON_LEADER, RANDOM, WAITING
 from record import Run
-from tables import grid, medians, number, prose, table
+from tables import grid, medians, number, prose, series, table
 from workloads import WORKLOADS
 
 CORE = """One process and one thread, without network and disk. [README.md](README.md#the-workloads)
@@ -41,8 +41,8 @@ writers has only the contenders with threads or goroutines.
 
 raftcore packs the commands that wait into one entry, and has its default options. The peers make an
 entry of each command, and have the best settings and calls that we found. A row "with a batcher"
-adds code that the peer's user would have to write (`benches/host/go/load/batcher.go`): it packs the
-commands of 256 blocked callers into one entry.
+adds code that the peer's user would have to write (`benches/host/go/load/batcher.go` and
+`benches/host/libraft.c`): it packs the waiting commands of the 256 callers into one entry.
 
 All contenders are up at the same time, and take turns: {rounds} rounds of {seconds:g} s. For one
 writer a round is split into ten turns, because a machine's speed drifts by more than some
@@ -61,8 +61,10 @@ HOST_CONTENDERS = {
     "raftcore-python": "the host in Python, with tasks that wait; a single writer blocks",
     "libraft": "libraft 0.15 with libuv, without snapshots; it has no reads. The writes that are "
     "due go into one `raft_apply`, and each counts when its own entry is applied",
+    "libraft, with a batcher": "one entry for the writes that are due",
     "libraft-0.22": "libraft 0.22.1, likewise, with 1,024 entries in flight; its `raft_apply` "
     "takes only one buffer",
+    "libraft-0.22, with a batcher": "one entry for the writes that are due",
     "dragonboat": "dragonboat v4 (commit 1687904) with its log Tan, one worker of each kind and a "
     "concurrent state machine, without snapshots. A caller waits on the channel of `Propose` or "
     "`ReadIndex`, which needs no context",
@@ -236,7 +238,7 @@ GUIDE_HOST = """**The host** runs in three processes on one machine, with synced
 linearizable reads on the leader, and default timers. The slow disk syncs in 10 ms, under
 {write_rate:,} writes and {read_rate:,} reads a second at random times. Each library is tuned. Bold
 is a language's best, and a dash means not measured. raftcore packs waiting commands into one log
-entry. If their users write such code, the others in Go reach these writes/s: {batchers}."""
+entry. If their users write such code, the others reach these writes/s: {batchers}."""
 GUIDE_CORE = """**The core** commits entries of 128 bytes on three members in one process, without a
 disk. The figures are CPU time, and "encoded" includes serializing and parsing the messages. libraft
 sends {late:.0f} messages for an entry, and its followers apply it a round later; we send
@@ -301,7 +303,12 @@ CORE_COLUMNS = [
     ("per entry in batches of 16, encoded", "W2", "batch=16"),
 ]
 # The peers that have a row with a batcher, and their names in the guide.
-BATCHERS = {"dragonboat": "dragonboat", "hashicorp": "hashicorp/raft"}
+BATCHERS = {
+    "libraft": "libraft 0.15",
+    "libraft-0.22": "libraft 0.22",
+    "dragonboat": "dragonboat",
+    "hashicorp": "hashicorp/raft",
+}
 MISSING = "\N{EN DASH}"
 
 
@@ -502,11 +509,11 @@ def short_host(tables: dict) -> str:
 def batchers(tables: dict) -> str:
     """The peers' rates behind a batcher."""
     rates = [
-        f"{title} {number(medians(rounds)['rate'])}"
+        f"{number(medians(rounds)['rate'])} with {title}"
         for name, title in BATCHERS.items()
         if (rounds := tables[SMALL_WRITES].get(f"{name}, with a batcher"))
     ]
-    return " and ".join(rates)
+    return series(rates)
 
 
 def overview(run: Run) -> str:

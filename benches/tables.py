@@ -112,6 +112,10 @@ def prose(text: str, /, **settings: object) -> str:
     return "\n\n".join(wrapper.fill(" ".join(one.split())) for one in paragraphs)
 
 
+def series(items: Sequence[str]) -> str:
+    return " and ".join(items) if len(items) < 3 else f"{', '.join(items[:-1])}, and {items[-1]}"
+
+
 def grid(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     lines = ["| " + " | ".join(cells) + " |" for cells in (head, *rows)]
     return "\n".join([lines[0], "|---" * len(head) + "|", *lines[1:]])

@@ -113,6 +113,7 @@ def whole_run() -> record.Run:
         "raftcore-c": 500,
         "raftcore-c, with callbacks": 900,
         "libraft": 600,
+        "libraft, with a batcher": 550,
         "libraft-0.22": 60,
         "dragonboat": 700,
         "dragonboat, asynchronous": 800,
@@ -237,7 +238,11 @@ class Pages(unittest.TestCase):
         texts = publish.texts(whole_run())
         self.assertIn("| raftcore | 4,000 |", texts["benches/RESULTS-host.md"])
         self.assertIn("| hashicorp, with a batcher | 9,000 |", texts["benches/RESULTS-host.md"])
-        self.assertIn("hashicorp/raft 9,000", " ".join(texts[publish.OVERVIEW].split()))
+        self.assertIn("| libraft, with a batcher | 550 |", texts["benches/RESULTS-host.md"])
+        self.assertIn(
+            "550 with libraft 0.15, 100,000 with dragonboat, and 9,000 with hashicorp/raft",
+            " ".join(texts[publish.OVERVIEW].split()),
+        )
         for row in (
             r"Rust.*raftcore.* 4,000 writes/s.* 0\.1 s",
             r"C .*raftcore.*\b500 reads/s.*\b0\.2 s",
@@ -332,6 +337,13 @@ class Headline(unittest.TestCase):
             headline.of_host(whole_run(), headline.SUBJECTS[1]),
             [("C", 900, "libraft", 600, True), ("Go", 2000, "dragonboat", 100_000, False)],
         )
+
+    def test_libraft_competes_with_its_batcher(self) -> None:
+        run = whole_run()
+        lines = run["parts"]["host"]["results"]["tables"][summary.SMALL]
+        lines["libraft-0.22, with a batcher"] = [{"rate": 950}]
+        in_c, _ = headline.of_host(run, headline.SUBJECTS[1])
+        self.assertEqual((in_c.peer, in_c.theirs, in_c.is_ahead), ("libraft", 950, False))
 
     def test_a_language_without_a_measured_peer_is_left_out(self) -> None:
         self.assertEqual(

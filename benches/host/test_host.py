@@ -96,7 +96,7 @@ class Figures(unittest.TestCase):
         with self.assertRaisesRegex(MemberError, "8 writes were acknowledged, 7 applied"):
             check_applied({"acknowledged": 8, "applied": 7}, Path("log"))
 
-    def test_only_many_writes_to_a_peer_in_go_get_a_batcher(self) -> None:
+    def test_only_many_writes_to_a_peer_get_a_batcher(self) -> None:
         self.assertEqual(
             orders_of("hashicorp", "write 256 16"),
             {
@@ -108,6 +108,10 @@ class Figures(unittest.TestCase):
         self.assertEqual(orders_of("hashicorp", "write 1 16"), {"hashicorp": "write 1 16"})
         self.assertNotIn("packed 256 16", orders_of("raftcore-go", "write 256 16").values())
         self.assertEqual(orders_of("libraft-0.22", "read 256"), {})
+        for name in ("libraft", "libraft-0.22"):
+            expected = {name: "write 256 16", f"{name}, with a batcher": "packed 256 16"}
+            self.assertEqual(orders_of(name, "write 256 16"), expected)
+            self.assertEqual(orders_of(name, "write 1 16"), {name: "write 1 16"})
 
     def test_c_is_measured_with_blocking_calls_and_with_callbacks(self) -> None:
         for order, other in (("write 1 16", "async 1 16"), ("read 256", "async-read 256")):

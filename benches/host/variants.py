@@ -3,6 +3,7 @@
 PEERS_IN_GO = ("dragonboat", "hashicorp")
 BLOCKING = ("raftcore-c", "raftcore-go", *PEERS_IN_GO)
 """The contenders whose callers are threads or goroutines that block."""
+WITH_BATCHER = ("libraft", "libraft-0.22", *PEERS_IN_GO)
 
 
 def orders_of(name: str, order: str) -> dict[str, str]:
@@ -19,6 +20,6 @@ def orders_of(name: str, order: str) -> dict[str, str]:
         orders[f"{name}, with callbacks"] = asynchronous
     if flight != "1" and name in ("raftcore-go", *PEERS_IN_GO):
         orders[f"{name}, asynchronous"] = asynchronous
-    if flight != "1" and name in PEERS_IN_GO and kind == "write":
+    if flight != "1" and name in WITH_BATCHER and kind == "write":
         orders[f"{name}, with a batcher"] = order.replace(kind, "packed")
     return orders
