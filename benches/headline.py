@@ -1,22 +1,24 @@
 """README's picture of the host's speed, and the sentences below it. Nothing is measured here.
 
-raftcore is compared with the best peer of the same language, each with its best form of calls."""
+raftcore is compared with the best peer of the same language, each with its best form of calls. A
+library is called ahead only if the range of its rounds does not overlap the other side's."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from fnmatch import fnmatch
+from statistics import median
 from typing import Any, NamedTuple
 
 import pages
 import report
 from record import Run
 from report import OURS
-from tables import medians, number, prose, series
+from tables import Rounds, number, prose, series
 
 PICTURE = "docs/src/plots/host.svg"
 TEXT = """This is the host beside the best other library in C and in Go, in three processes on one
 machine that sync every write; each has its fastest calls and options, and the peers also get a
 batcher for writes ([conditions](docs/src/performance.md)). libraft is cowsql raft, formerly
-canonical/raft. {ahead} {behind}"""
+canonical/raft. "Ahead" means that the ranges of the rounds do not overlap. {verdicts}"""
 # For each language: its libraries, each with a pattern for the names of its contenders.
 LIBRARIES = {
     "C": {OURS: "raftcore-c*", "libraft": "libraft*"},
@@ -66,57 +68,87 @@ class Pair(NamedTuple):
     peer: str
     theirs: float
     is_ahead: bool
+    is_behind: bool
+    """If neither is true, the ranges of the rounds overlap."""
+
+
+Values = Sequence[float]
+"""A contender's figure in each round."""
+
+
+def beats(values: Values, others: Sequence[Values], best: Callable[..., Any]) -> bool:
+    """Whether each of the `values` is better than every round of all `others`."""
+    their_best = best(best(rounds) for rounds in others)
+    return all(best(value, their_best) != their_best for value in values)
 
 
 def pairs(
-    figures: dict[str, float], languages: dict[str, dict[str, str]], best: Callable[..., Any]
+    rows: dict[str, Values], languages: dict[str, dict[str, str]], best: Callable[..., Any]
 ) -> Iterator[Pair]:
-    """Yields a pair for each language in which a peer was measured."""
+    """Yields a pair for each language in which a peer was measured. Each side is represented by its
+    row with the best median, and is ahead if that row beats all rows of the other side."""
     for language, libraries in languages.items():
-        found = {
-            library: best(values)
+        found = [
+            (library, values)
             for library, pattern in libraries.items()
-            if (values := [value for name, value in figures.items() if fnmatch(name, pattern)])
-        }
-        ours = found.pop(OURS, None)
-        if ours is not None and found:
-            peer = best(found, key=found.get)
-            yield Pair(language, ours, peer, found[peer], best(ours, found[peer]) != found[peer])
+            for name, values in rows.items()
+            if fnmatch(name, pattern)
+        ]
+        own = [values for library, values in found if library == OURS]
+        peers = [(library, values) for library, values in found if library != OURS]
+        if own and peers:
+            ours = best(own, key=median)
+            peer, theirs = best(peers, key=lambda row: median(row[1]))
+            is_ahead = beats(ours, [values for _, values in peers], best)
+            is_behind = beats(theirs, own, best)
+            yield Pair(language, median(ours), peer, median(theirs), is_ahead, is_behind)
+
+
+def values_of(rounds: Rounds, metric: str) -> Values:
+    """A row of failover has one summary of all kills, so its range is that of the kills."""
+    keys = (f"{metric} min", metric, f"{metric} max")
+    return [one[key] for one in rounds for key in keys if key in one]
 
 
 def of_host(run: Run, subject: Subject) -> list[Pair]:
     lines = run["parts"]["host"]["results"]["tables"][subject.table]
-    figures = {name: medians(rounds)[subject.metric] for name, rounds in lines.items()}
-    return list(pairs(figures, LIBRARIES, subject.best))
+    rows = {name: values_of(rounds, subject.metric) for name, rounds in lines.items()}
+    return list(pairs(rows, LIBRARIES, subject.best))
 
 
 def of_core(run: Run) -> list[Pair]:
     """Compares the CPU time for a single entry."""
     rows = report.pick(run["parts"]["core"]["results"]["rows"], "W1", "batch=1", "cpu_ns_per_entry")
-    return list(pairs({name: row["median"] for name, row in rows.items()}, CORES, min))
+    return list(pairs({name: row["rounds"] for name, row in rows.items()}, CORES, min))
+
+
+def where(subject: Subject, found: list[Pair]) -> list[str]:
+    """Returns the phrase for a subject in the languages of `found`, unless there are none."""
+    if len(found) == len(LIBRARIES):
+        return [subject.phrase]
+    return [f"{subject.phrase} in {series([pair.language for pair in found])}"] if found else []
 
 
 def text(run: Run) -> str:
     """Returns the text between the benchmark markers in README.md."""
-    ahead, behind = [], []
+    ahead, level, behind = [], [], []
     for subject in SUBJECTS:
         found = of_host(run, subject)
-        won = [pair.language for pair in found if pair.is_ahead]
-        if won:
-            is_everywhere = len(won) == len(LIBRARIES)
-            ahead.append(subject.phrase + ("" if is_everywhere else f" in {series(won)}"))
+        ahead += where(subject, [pair for pair in found if pair.is_ahead])
+        level += where(subject, [pair for pair in found if not (pair.is_ahead or pair.is_behind)])
         behind += [
             f"{pair.peer} is ahead {subject.phrase} in {pair.language}"
             for pair in found
-            if not pair.is_ahead
+            if pair.is_behind
         ]
-    if cores := [f"{pair.peer} in {pair.language}" for pair in of_core(run) if not pair.is_ahead]:
+    if cores := [f"{pair.peer} in {pair.language}" for pair in of_core(run) if pair.is_behind]:
         behind.append(f"our core takes more CPU time for a single entry than {series(cores)}")
-    sentences = prose(
-        TEXT,
-        ahead=f"raftcore is ahead {series(ahead)}." if ahead else "raftcore is nowhere ahead.",
-        behind=f"But {series(behind)}." if behind else "No peer is ahead in any of these.",
-    )
+    verdicts = [
+        f"raftcore is ahead {series(ahead)}." if ahead else "raftcore is nowhere ahead.",
+        f"The ranges overlap {series(level)}." if level else "",
+        f"But {series(behind)}." if behind else "No peer is ahead in any of these.",
+    ]
+    sentences = prose(TEXT, verdicts=" ".join(verdicts))
     return f"![The host beside the best other library]({PICTURE})\n\n{sentences}\n"
 
 

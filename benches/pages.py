@@ -236,9 +236,11 @@ LOG_SECTIONS = {
 
 GUIDE_HOST = """**The host** runs in three processes on one machine, with synced writes of 16 bytes,
 linearizable reads on the leader, and default timers. The slow disk syncs in 10 ms, under
-{write_rate:,} writes and {read_rate:,} reads a second at random times. Each library is tuned. Bold
-is a language's best, and a dash means not measured. raftcore packs waiting commands into one log
-entry. If their users write such code, the others reach these writes/s: {batchers}."""
+{write_rate:,} writes and {read_rate:,} reads a second at random times. hashicorp/raft's read there
+goes through the log, and so waits for a sync. Each library is tuned. Bold is a language's best
+figure, even where the ranges of the rounds overlap, and a dash means not measured. raftcore packs
+waiting commands into one log entry. If their users write such code, the others reach these
+writes/s: {batchers}."""
 GUIDE_CORE = """**The core** commits entries of 128 bytes on three members in one process, without a
 disk. The figures are CPU time, and "encoded" includes serializing and parsing the messages. libraft
 sends {late:.0f} messages for an entry, and its followers apply it a round later; we send

@@ -50,7 +50,7 @@ COLUMNS = {
     "cpu_ms": "CPU, ms",
     "peak_mb": "peak memory, MB",
 }
-SHOWN_WITH_RANGE = {"rate", "p99", "p50 of lone", "p50_us", "ratio"}
+SHOWN_WITH_RANGE = {"rate", "p50", "p99", "p50 of lone", "p50_us", "ratio"}
 SHOWN_WITH_RANGE |= {"read_p99", "write_p99"}
 HIDDEN_IF_ZERO = {"fails", "awake", "workers"}
 

@@ -335,7 +335,10 @@ class Headline(unittest.TestCase):
     def test_each_language_has_our_best_calls_beside_the_best_peer_with_its_batcher(self) -> None:
         self.assertEqual(
             headline.of_host(whole_run(), headline.SUBJECTS[1]),
-            [("C", 900, "libraft", 600, True), ("Go", 2000, "dragonboat", 100_000, False)],
+            [
+                ("C", 900, "libraft", 600, True, False),
+                ("Go", 2000, "dragonboat", 100_000, False, True),
+            ],
         )
 
     def test_libraft_competes_with_its_batcher(self) -> None:
@@ -347,7 +350,8 @@ class Headline(unittest.TestCase):
 
     def test_a_language_without_a_measured_peer_is_left_out(self) -> None:
         self.assertEqual(
-            headline.of_host(whole_run(), headline.SUBJECTS[3]), [("C", 0.2, "libraft", 2.9, True)]
+            headline.of_host(whole_run(), headline.SUBJECTS[3]),
+            [("C", 0.2, "libraft", 2.9, True, False)],
         )
 
     def test_the_readme_says_where_raftcore_is_ahead_and_where_a_peer_is(self) -> None:
@@ -363,6 +367,40 @@ class Headline(unittest.TestCase):
             "in C and etcd's raft 3.7 in Go.",
             readme,
         )
+
+    def readme_with(self, table: str, rows: dict[str, list[dict[str, float]]]) -> str:
+        run = whole_run()
+        run["parts"]["host"]["results"]["tables"][table] = rows
+        return " ".join(headline.text(run).split())
+
+    def test_nobody_is_ahead_where_the_ranges_of_the_rounds_overlap_or_touch(self) -> None:
+        for peers, verdict in (
+            ({"dragonboat": [5, 6, 9]}, r"raftcore is ahead [^.]*in reads in Go"),
+            ({"dragonboat": [5, 6, 10]}, r"ranges overlap [^.]*in reads in Go"),
+            ({"dragonboat": [7, 8, 9], "hashicorp": [1, 2, 11]}, r"overlap [^.]*in reads in Go"),
+            ({"dragonboat": [29, 40, 50]}, r"ranges overlap [^.]*in reads in Go"),
+            ({"dragonboat": [31, 40, 50]}, r"But [^.]*dragonboat is ahead in reads in Go"),
+        ):
+            rates = {"raftcore-go": [10, 20, 30], **peers}
+            rows = {name: [{"rate": float(rate)} for rate in rates[name]] for name in rates}
+            readme = self.readme_with(summary.READS, rows)
+            self.assertRegex(readme, verdict)
+            self.assertEqual(readme.count("in reads"), 1, readme)
+
+    def test_the_range_of_a_failover_is_that_of_its_kills(self) -> None:
+        rows = {
+            "raftcore-c": [{"failover": 0.2, "failover min": 0.1, "failover max": 2}],
+            "libraft": [{"failover": 2.5, "failover min": 1.5, "failover max": 3}],
+        }
+        readme = self.readme_with("failover under writes", rows)
+        self.assertRegex(readme, r"ranges overlap [^.]*in failover in C")
+
+    def test_the_core_is_not_called_slower_where_the_ranges_overlap(self) -> None:
+        run = whole_run()
+        for row in run["parts"]["core"]["results"]["rows"]:
+            if row["contender"] == "etcd-raft":
+                row["rounds"] = [190, 200, 260]
+        self.assertIn("single entry than libraft in C.", " ".join(headline.text(run).split()))
 
 
 if __name__ == "__main__":
