@@ -8,7 +8,7 @@ from typing import NamedTuple
 import report
 from contenders import CONTENDERS
 from host.builds import RELEASE
-from host.loads import ON_LEADER, RANDOM, WAITING
+from host.loads import ON_LEADER, ONE_SLOW_DISK, RANDOM, TAILS, WAITING
 from record import Run
 from tables import grid, medians, number, prose, series, table
 from workloads import WORKLOADS
@@ -146,6 +146,33 @@ HOST_SECTIONS = {
         """Each caller in the leader's process starts a call when its last one is answered. Blocking
         writers are threads in Rust, and the other callers use callbacks. On a disk with a delay, a
         round is half as long as above.""",
+    ),
+    TAILS: (
+        "Random calls on disks with tails",
+        """On every member a sync is held for {delay_ms} ms, but {tail_percent} % of the syncs are
+        held for {tail_from_ms} to {tail_to_ms} ms instead, evenly distributed and independently of
+        the other members. One process starts {uneven_rate} writes and {uneven_rate} reads a second
+        at random times, as above. hashicorp/raft's read is again `Barrier`, which goes through the
+        log. libraft has no reads, and so gets only the writes. Neither takes calls on a follower.
+
+        Each row is one measurement of {tails_seconds:g} s, after a warm-up of at most a second. The
+        table has the number of its calls, of which a thousandth lie above the 99.9th percentile.
+        One slow sync delays many calls, so that percentile rests on a few syncs, and varies from
+        run to run. To get so many calls, the rows "on the leader" are measured at the same time,
+        and then the others. They share the cores and the real disk, which raises the short
+        latencies.
+
+        The tail is drawn for each sync, so a library that syncs more often meets it more often.
+        hashicorp/raft syncs on the leader before it sends, so its calls wait for two in a row.
+        libraft writes with `io_submit`, which the filter holds too. That must not stop its event
+        loop, so the filter makes it use its thread pool, as on a file system without asynchronous
+        writes. Unlike in the other tables, each of its writes thus passes to another thread.""",
+    ),
+    ONE_SLOW_DISK: (
+        "Random calls when only the leader's disk is slow",
+        """The same load on the leader, for {one_slow_seconds:g} s. After the election, each sync of
+        the leader is held for {slow_ms} ms, and each of a follower for {delay_ms} ms. The two
+        followers are a quorum, so Raft does not require a write to wait for the slow disk.""",
     ),
 }
 

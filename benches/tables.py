@@ -18,10 +18,15 @@ COLUMNS = {
     "workers": "kernel workers, us",
     "p50": "median, ms",
     "p99": "99 %, ms",
+    "read_n": "reads",
     "read_p50": "read: median, ms",
     "read_p99": "read: 99 %, ms",
+    "read_p999": "read: 99.9 %, ms",
+    "write_n": "writes",
     "write_p50": "write: median, ms",
     "write_p99": "write: 99 %, ms",
+    "write_p999": "write: 99.9 %, ms",
+    "moved": "another member leads at the end",
     "kills": "kills",
     "failover": "mean, s",
     "failover p50": "median, s",
@@ -52,7 +57,7 @@ COLUMNS = {
 }
 SHOWN_WITH_RANGE = {"rate", "p50", "p99", "p50 of lone", "p50_us", "ratio"}
 SHOWN_WITH_RANGE |= {"read_p99", "write_p99"}
-HIDDEN_IF_ZERO = {"fails", "awake", "workers"}
+HIDDEN_IF_ZERO = {"fails", "awake", "workers", "moved"}
 
 
 @dataclass

@@ -46,6 +46,14 @@ SETTINGS = dict.fromkeys(
         "idle_seconds",
         "write_rate",
         "read_rate",
+        "delay_ms",
+        "tail_percent",
+        "tail_from_ms",
+        "tail_to_ms",
+        "slow_ms",
+        "uneven_rate",
+        "tails_seconds",
+        "one_slow_seconds",
     ],
     5,
 ) | {"groups": 10_000}
@@ -126,11 +134,14 @@ def whole_run() -> record.Run:
     seconds = {"raftcore": 0.1, "raftcore-c": 0.2, f"release {RELEASE}": 1.25, "libraft": 2.9}
     kills = {name: [{"failover": time}] for name, time in seconds.items()}
     calls = ["one writer, 16 bytes", summary.SMALL, summary.LARGE, summary.READS]
+    uneven = {"libraft, on the leader": [{"write_n": 9876, "write_p999": 190, "moved": 0}]}
     host_tables = dict.fromkeys(calls, host) | {
         "failover under writes": kills,
         "failover at rest": kills,
         "failover after the loss of a machine": kills,
         **of_slow_disk(RELEASE),
+        loads.TAILS: uneven,
+        loads.ONE_SLOW_DISK: uneven,
     }
     group = [{"rate": 777, "rest cpu": 0.5, "rested": 7, "awake": 0}]
     groups = {"raftcore, 1,000 groups": group, "raftcore, 100,000 groups": group}
@@ -233,6 +244,11 @@ class Pages(unittest.TestCase):
         text = "".join(publish.texts(whole_run()).values())
         rows = [line for line in text.splitlines() if RELEASE in line]
         self.assertEqual(rows, [f"| release {RELEASE} | 1.25 |"] * 3)
+
+    def test_the_uneven_disks_are_published_with_the_number_of_calls(self) -> None:
+        page = publish.texts(whole_run())["benches/RESULTS-host.md"]
+        self.assertEqual(page.count("|  | writes | write: 99.9 %, ms |"), 2)
+        self.assertEqual(page.count("| libraft, on the leader | 9,876 | 190 |"), 2)
 
     def test_the_overview_has_the_figures_of_the_result_pages(self) -> None:
         texts = publish.texts(whole_run())

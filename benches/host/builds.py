@@ -151,7 +151,7 @@ def build_libraft() -> None:
     unpack_debian_packages()
     library = next(DEBIAN.rglob("libraft.so.2"))
     options = ["-O2", "-DVERSION=15", f"-I{DEBIAN}/usr/include", "-o", BUILT / "libraft"]
-    libraries = [library, "-l:libuv.so.1", f"-Wl,-rpath,{library.parent}"]
+    libraries = [library, "-l:libuv.so.1", "-lm", f"-Wl,-rpath,{library.parent}"]
     call("cc", *options, HERE / "libraft.c", *libraries)
 
 
@@ -191,4 +191,4 @@ def build_new_libraft() -> None:
     options = ["-O2", "-DNDEBUG", "-DVERSION=22", *(f"-D{name}" for name in defined)]
     options += [f"-I{tree}/include", f"-I{DEBIAN}/usr/include"]
     sources = [HERE / "libraft.c", *sorted(tree.glob("src/*.c"))]
-    call("cc", *options, "-o", BUILT / "libraft-0.22", *sources, "-l:libuv.so.1")
+    call("cc", *options, "-o", BUILT / "libraft-0.22", *sources, "-l:libuv.so.1", "-lm")

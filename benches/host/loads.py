@@ -11,7 +11,9 @@ DISKS = {10: "syncs of 10 ms", 1: "syncs of 1 ms", 0: "no delay"}
 """The name of each disk, by the milliseconds that are added to a sync."""
 RANDOM = {delay: f"random calls, {disk}" for delay, disk in DISKS.items()}
 WAITING = "callers that wait"
-ON_LEADER = "on the leader"
+TAILS, ONE_SLOW_DISK = "random calls, disks with tails", "random calls, one slow disk"
+"""The tables of `uneven_disks.py`."""
+ON_LEADER, ON_FOLLOWER = "on the leader", "on a follower"
 GOALS_BESIDE = "0.1.5"
 """The release to which the goals refer. Ratios to a later one are printed without goals."""
 
@@ -46,7 +48,7 @@ def random_calls(delay_ms: int) -> Iterator[Load]:
     goals = {"read_p50": 0.1, "write_p50": 0.85, "cpu": None}
     in_go = ("raftcore-go", "dragonboat", "hashicorp")
     yield Load(delay_ms, table, ON_LEADER, read, goals, in_go)
-    yield Load(delay_ms, table, "on a follower", read, goals, is_on_follower=True)
+    yield Load(delay_ms, table, ON_FOLLOWER, read, goals, is_on_follower=True)
     if delay_ms == max(DISKS):
         yield Load(delay_ms, table, "reads of an idle group", idle, {})
         yield Load(delay_ms, table, "local reads", local, {}, ("dragonboat",))

@@ -18,7 +18,9 @@ from tables import Figures
 
 GOMAXPROCS = os.environ.get("GOMAXPROCS") or str(len(os.sched_getaffinity(0)))
 # The latencies of a load of both writes and reads.
-LATENCIES_APART = ("read_p50", "read_p99", "write_min", "write_p50", "write_p99")
+LATENCIES_APART = ["read_p50", "read_p99", "read_p999"]
+LATENCIES_APART += ["write_min", "write_p50", "write_p99", "write_p999"]
+COUNTS_APART = ["read_n", "write_n"]
 
 Program = Sequence[Path | str]
 Turn = Callable[[float], Figures]
@@ -159,7 +161,7 @@ class Cluster:
             # If several members report latencies, take the highest value of each percentile.
             **{key: max(one.get(key, 0) for one in found) for key in ("p50", "p99")},
             # A load of both writes and reads runs on one member only.
-            **{key: found[0][key] for key in ("write_n", *LATENCIES_APART) if key in found[0]},
+            **{key: found[0][key] for key in COUNTS_APART + LATENCIES_APART if key in found[0]},
         }
 
 

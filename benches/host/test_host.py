@@ -2,6 +2,7 @@
 """Tests how the host's benchmarks aggregate their figures, that they report failed calls, and that
 the slow disk delays syncs and nothing else."""
 
+import errno
 import itertools
 import os
 import signal
@@ -16,6 +17,7 @@ from builds import SLOW_SYNCS, build  # first, because it extends the import pat
 
 import failover
 import slow_disk
+import uneven_disks
 from loads import LOADS
 from members import Cluster, MemberError, Turn, add_up, check_applied
 from rows import Run
@@ -52,6 +54,33 @@ for call in (
 ):
     print(timeit.timeit(call, number=1))
 """
+# Times 40 syncs on a disk whose file says that half of them take 100 ms, and the others none.
+TIMED_TAILS = """
+import os, pathlib, timeit
+file = os.open("log", os.O_CREAT | os.O_WRONLY)
+pathlib.Path(str(os.getpid())).write_text("0 50 100 100")
+print(*timeit.repeat(lambda: os.fsync(file), number=1, repeat=40))
+"""
+# Prints the error and the time of an io_submit without a context, on two threads.
+TIMED_SUBMITS = """
+import ctypes, platform, threading, time
+def submit():
+    began, number = time.monotonic(), {"x86_64": 209, "aarch64": 2}[platform.machine()]
+    ctypes.CDLL(None, use_errno=True).syscall(number, 0, 0, 0)
+    print(ctypes.get_errno(), time.monotonic() - began)
+submit()
+threading.Thread(target=submit).start()
+"""
+
+
+def on_slow_disk(script: str, *arguments: str) -> list[float]:
+    """Runs a Python script under `slow-syncs`, and returns the numbers that it prints."""
+    build(["slow-syncs"])
+    # The folder is in memory, so that a busy disk cannot make a call slow.
+    with TemporaryDirectory(dir="/dev/shm") as folder:
+        command = [str(SLOW_SYNCS), *arguments, sys.executable, "-c", script]
+        output = subprocess.check_output(command, cwd=folder, text=True, timeout=60)
+    return [float(number) for number in output.split()]
 
 
 def turn_with(**figures: float) -> Turn:
@@ -183,6 +212,43 @@ class Figures(unittest.TestCase):
             cluster.measure.assert_called_with({"b": f"random read 1000 500 {seed} 0.5"})
 
 
+class UnevenDisks(unittest.TestCase):
+    """These tests have a cluster of mocks, whose second member leads."""
+
+    def setUp(self) -> None:
+        self.disks = Path(self.enterContext(TemporaryDirectory()))
+        self.members = [mock.Mock(process=mock.Mock(pid=pid)) for pid in (1, 2, 3)]
+        self.cluster = mock.Mock(members=self.members)
+        self.cluster.leader.return_value = self.members[1]
+        latencies = {"write_n": 9000, "write_min": 2100, "write_p999": 150_000}
+        self.cluster.measure.return_value = TURN | latencies
+
+    def measure(self, load: uneven_disks.Load) -> dict[str, float]:
+        return uneven_disks.measure_one("ours", self.cluster, load, self.disks, 1)
+
+    def files(self) -> list[str]:
+        return [path.read_text() for path in sorted(self.disks.iterdir())]
+
+    def test_only_the_leader_gets_the_slow_disk(self) -> None:
+        found = self.measure(uneven_disks.LOADS[2])
+        self.assertEqual(self.files(), ["2 0 0 0", "80 0 0 0", "2 0 0 0"])
+        self.assertEqual(found, {"write_n": 9000, "write_p999": 150, "fails": 0, "moved": 0})
+
+    def test_all_members_get_tails_and_a_follower_makes_the_calls(self) -> None:
+        self.measure(uneven_disks.LOADS[1])
+        self.assertEqual(self.files(), ["2 1 50 200"] * 3)
+        self.cluster.measure.assert_called_with({self.members[0]: "random read 100 100 1 100"})
+
+    def test_a_row_says_if_the_leader_has_changed(self) -> None:
+        self.cluster.leader.side_effect = self.members[:2]
+        self.assertEqual(self.measure(uneven_disks.LOADS[2])["moved"], 1)
+
+    def test_a_write_that_escaped_the_delay_is_refused(self) -> None:
+        self.cluster.measure.return_value["write_min"] = 400
+        with self.assertRaisesRegex(MemberError, "not delayed"):
+            self.measure(uneven_disks.LOADS[0])
+
+
 class Processes(unittest.TestCase):
     def test_the_failover_ends_at_the_first_write_that_succeeds(self) -> None:
         with (
@@ -206,13 +272,17 @@ class Processes(unittest.TestCase):
         self.assertEqual(leader.process.returncode, -9)
 
     def test_the_slow_disk_delays_each_kind_of_sync_but_no_other_write(self) -> None:
-        build(["slow-syncs"])
-        # The folder is in memory, so that a busy disk cannot make a call slow.
-        with TemporaryDirectory(dir="/dev/shm") as folder:
-            command = [str(SLOW_SYNCS), "300", sys.executable, "-c", TIMED_CALLS]
-            output = subprocess.check_output(command, cwd=folder, text=True, timeout=60)
-        is_delayed = [float(seconds) >= 0.3 for seconds in output.split()]
+        is_delayed = [seconds >= 0.3 for seconds in on_slow_disk(TIMED_CALLS, "300")]
         self.assertEqual(is_delayed, [True, True, True, False])
+
+    def test_a_file_gives_the_running_program_a_disk_with_a_tail(self) -> None:
+        is_delayed = {seconds >= 0.1 for seconds in on_slow_disk(TIMED_TAILS, "-d", ".", "300")}
+        self.assertEqual(is_delayed, {True, False})
+
+    def test_io_submit_is_refused_on_the_main_thread_and_delayed_on_another(self) -> None:
+        on_main, _, on_other, seconds = on_slow_disk(TIMED_SUBMITS, "300")
+        self.assertEqual((on_main, on_other), (errno.EOPNOTSUPP, errno.EINVAL))
+        self.assertGreaterEqual(seconds, 0.3)
 
 
 if __name__ == "__main__":
