@@ -9,6 +9,7 @@ import report
 from contenders import CONTENDERS
 from host.builds import RELEASE
 from host.loads import ON_LEADER, ONE_SLOW_DISK, RANDOM, TAILS, WAITING
+from host.variants import OWNERS_TASKS, WORKERS, WORKERS_THREADS
 from record import Run
 from tables import grid, medians, number, prose, series, table
 from workloads import WORKLOADS
@@ -30,14 +31,14 @@ finish asynchronous writes, and for which no process is charged."""
 
 HOST = (
     """One group of three processes on the loopback, with a counter as state machine. A write is
-acknowledged when a quorum has synced it, and a read is linearizable. The leader's process makes the
-calls. All contenders in Go have GOMAXPROCS {gomaxprocs}.
+acknowledged when a quorum has synced it, except in PySyncObj, and a read is linearizable. The
+leader's process makes the calls. All contenders in Go have GOMAXPROCS {gomaxprocs}.
 
-There are two ways to have 256 calls "in flight". The floor, raftcore in Rust, libraft and the row
-"with callbacks" start each call from the callback of another, which costs least. Otherwise 256
-callers block: they are threads in C, goroutines in Go and asyncio tasks in Python. In a row
-"asynchronous", one goroutine waits for its oldest call, and then starts another. The table of four
-writers has only the contenders with threads or goroutines.
+There are two ways to have 256 calls "in flight". The floor, raftcore in Rust, libraft, PySyncObj
+and the row "with callbacks" start each call from the callback of another, which costs least.
+Otherwise 256 callers block: they are threads in C, goroutines in Go and asyncio tasks in Python. In
+a row "asynchronous", one goroutine waits for its oldest call, and then starts another. The table of
+four writers has only the contenders with threads or goroutines.
 
 raftcore packs the commands that wait into one entry, and has its default options. The peers make an
 entry of each command, and have the best settings and calls that we found. A row "with a batcher"
@@ -74,8 +75,20 @@ HOST_CONTENDERS = {
     "1024, `LogCache`, `BatchingFSM` and `MaxRPCsInFlight` 1; its reads only check who leads",
     "hashicorp, asynchronous": "the futures of `Apply` and `VerifyLeader`",
     "hashicorp, with a batcher": "one `Apply` for the commands that wait",
+    "pysyncobj": "PySyncObj 0.3.17, with callbacks and without snapshots. **It does not sync**: "
+    "its journal is a mapped file, so a power cut can lose acknowledged writes. It has no "
+    "linearizable reads. The calling thread drives it with `doTick`. For one writer "
+    "`appendEntriesUseBatch` is off; for many it is on, with an `appendEntriesPeriod` of 3 ms",
 }
 HOST_SECTIONS = {
+    WORKERS: (
+        "Python's workers",
+        """The leader's process, the owner, shares its group with
+        [other Python processes](../docs/src/host-workers.md), which write 16 bytes through
+        `raftcore.connect`. Each thread has one write in flight, and a worker has one thread unless
+        its row says otherwise. The rows take turns, as above. CPU time is that of the three members
+        and the workers. With four workers, the latencies are those of the slowest.""",
+    ),
     "failover under writes": (
         "Failover under writes",
         """The time from `kill -9` of the leader's process to the next acknowledged write on a
@@ -267,7 +280,8 @@ linearizable reads on the leader, and default timers. The slow disk syncs in 10 
 goes through the log, and so waits for a sync. Each library is tuned. Bold is a language's best
 figure, even where the ranges of the rounds overlap, and a dash means not measured. raftcore packs
 waiting commands into one log entry. If their users write such code, the others reach these
-writes/s: {batchers}."""
+writes/s: {batchers}. In Python, a write takes {asyncio} µs of CPU time with 256 asyncio tasks in
+the host's process, and {workers} µs from four [workers](host-workers.md) with four threads each."""
 GUIDE_CORE = """**The core** commits entries of 128 bytes on three members in one process, without a
 disk. The figures are CPU time, and "encoded" includes serializing and parsing the messages. libraft
 sends {late:.0f} messages for an entry, and its followers apply it a round later; we send
@@ -289,7 +303,10 @@ HOST_ROWS = {
         "dragonboat v4, asynchronous": ["dragonboat, asynchronous"],
         "hashicorp/raft 1.7 (the better of both forms)": ["hashicorp", "hashicorp, asynchronous"],
     },
-    "Python": {"raftcore": ["raftcore-python"]},
+    "Python": {
+        "raftcore": ["raftcore-python"],
+        "PySyncObj 0.3, which does not sync": ["pysyncobj"],
+    },
 }
 CORE_ROWS = {
     "Rust": {
@@ -548,8 +565,12 @@ def batchers(tables: dict) -> str:
 def overview(run: Run) -> str:
     """The text between the benchmark markers in docs/src/performance.md."""
     host, core = (run["parts"][name]["results"] for name in ("host", "core"))
+    costs = {
+        key: number(medians(host["tables"][WORKERS][label])["cpu"])
+        for key, label in (("asyncio", OWNERS_TASKS), ("workers", WORKERS_THREADS))
+    }
     parts = [
-        prose(GUIDE_HOST, batchers=batchers(host["tables"]), **host["settings"]),
+        prose(GUIDE_HOST, batchers=batchers(host["tables"]), **costs, **host["settings"]),
         short_host(host["tables"]),
         prose(GUIDE_CORE, **beside_libraft(core["rows"])),
         short_core(core["rows"]),

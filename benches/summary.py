@@ -7,6 +7,7 @@ from itertools import zip_longest
 import report
 from host.builds import RELEASE
 from host.loads import beside_release
+from host.variants import FOUR_WORKERS, ONE_WORKER, OWNERS_THREAD, WORKERS
 from record import Run
 from tables import grid, number, ratios, with_range
 from workloads import WORKLOADS
@@ -64,6 +65,14 @@ def of_release(tables: dict) -> Iterator[list[str]]:
                 yield [f"{title}: {figure} of raftcore / {RELEASE}", with_range(values)]
 
 
+def of_workers(lines: dict) -> Iterator[list[str]]:
+    pairs = zip(lines[ONE_WORKER], lines[OWNERS_THREAD], strict=True)
+    more = with_range([worker["p50"] - owner["p50"] for worker, owner in pairs])
+    yield [f"{WORKERS}: p50 of one minus the owner's, ms", f"{more}; goal at most 0.2"]
+    rate = with_range([one["rate"] for one in lines[FOUR_WORKERS]])
+    yield [f"{WORKERS}: rate of four", f"{rate}; goal at least 5,000"]
+
+
 def of_groups(results: dict) -> Iterator[list[str]]:
     tables, many = results["tables"], results["settings"]["groups"]
     [most] = tables["groups"][f"raftcore, {many * 10:,} groups"]
@@ -81,6 +90,7 @@ def text(run: Run) -> str:
         *of_host(results["host"]["tables"]),
         *of_release(results["host"]["tables"]),
         *beside_release(results["host"]["tables"], RELEASE),
+        *of_workers(results["host"]["tables"][WORKERS]),
         *of_groups(results["groups"]),
     ]
     return (

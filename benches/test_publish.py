@@ -16,7 +16,7 @@ import pages
 import publish
 import record
 import summary
-from host import loads
+from host import loads, variants
 from host.builds import NEW_LIBRAFT, RELEASE
 from workloads import WORKLOADS
 
@@ -129,6 +129,8 @@ def whole_run() -> record.Run:
         "hashicorp": 2500,
         "hashicorp, asynchronous": 3000,
         "hashicorp, with a batcher": 9000,
+        "raftcore-python": 400,
+        "pysyncobj": 40,
     }
     host = {name: [{"rate": rate, "p50": 1, "p99": 2}] for name, rate in rates.items()}
     seconds = {"raftcore": 0.1, "raftcore-c": 0.2, f"release {RELEASE}": 1.25, "libraft": 2.9}
@@ -140,6 +142,13 @@ def whole_run() -> record.Run:
         "failover at rest": kills,
         "failover after the loss of a machine": kills,
         **of_slow_disk(RELEASE),
+        variants.WORKERS: {
+            variants.OWNERS_THREAD: [{"rate": 2000, "cpu": 500, "p50": 0.5}],
+            variants.OWNERS_TASKS: [{"rate": 50_000, "cpu": 25, "p50": 5}],
+            variants.ONE_WORKER: [{"rate": 1000, "cpu": 900, "p50": 0.75}],
+            variants.FOUR_WORKERS: [{"rate": 3000, "cpu": 800, "p50": 1}],
+            variants.WORKERS_THREADS: [{"rate": 4000, "cpu": 750, "p50": 4}],
+        },
         loads.TAILS: uneven,
         loads.ONE_SLOW_DISK: uneven,
     }
@@ -250,6 +259,18 @@ class Pages(unittest.TestCase):
         self.assertEqual(page.count("|  | writes | write: 99.9 %, ms |"), 2)
         self.assertEqual(page.count("| libraft, on the leader | 9,876 | 190 |"), 2)
 
+    def test_pythons_workers_are_published_beside_asyncio(self) -> None:
+        texts = publish.texts(whole_run())
+        self.assertIn("| four workers | 3,000 | 800 | 1 |", texts["benches/RESULTS-host.md"])
+        overview = " ".join(texts[publish.OVERVIEW].split())
+        self.assertRegex(overview, r"takes 25 µs [^.]* asyncio [^.]* 750 µs from four \[workers")
+
+    def test_pysyncobj_is_published_with_the_warning_that_it_does_not_sync(self) -> None:
+        texts = publish.texts(whole_run())
+        self.assertRegex(texts[publish.OVERVIEW], r"PySyncObj.*does not sync.* 40 writes/s")
+        page = " ".join(texts["benches/RESULTS-host.md"].split())
+        self.assertRegex(page, r"It does not sync.*\| pysyncobj \| 40 \|")
+
     def test_the_overview_has_the_figures_of_the_result_pages(self) -> None:
         texts = publish.texts(whole_run())
         self.assertIn("| raftcore | 4,000 |", texts["benches/RESULTS-host.md"])
@@ -317,6 +338,9 @@ class Pages(unittest.TestCase):
             required = (record.ROOT / "benches" / folder / "go" / "go.mod").read_text()
             self.assertIn(required.partition(f"/{module} v")[2].split()[0], abouts[name])
         self.assertIn(NEW_LIBRAFT, pages.HOST_CONTENDERS["libraft-0.22"])
+        pinned = (record.ROOT / "benches" / "python" / "requirements.txt").read_text()
+        version = pinned.partition("\npysyncobj==")[2].split()[0]
+        self.assertIn(version, pages.HOST_CONTENDERS["pysyncobj"])
 
     def test_result_pages_name_rerun_benchmarks_and_omitted_libraries(self) -> None:
         text = pages.circumstances(whole_run() | {"failures": ["log"], "without": "dragonboat"})
@@ -334,6 +358,7 @@ class Pages(unittest.TestCase):
             f"failover at rest: failover of raftcore / {RELEASE} | 0.08 |",
             f"loss of a machine: failover of raftcore / {RELEASE} | 0.08 |",
             "rate of raftcore-go / raftcore | 0.25 |",
+            "p50 of one minus the owner's, ms | 0.25; goal at most 0.2 |",
             f"syncs of 1 ms, on a follower: read_p50 of raftcore / {RELEASE} | 0.25",
         ):
             self.assertIn(line, text)

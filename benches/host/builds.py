@@ -23,6 +23,9 @@ PREFIX = BUILT / "prefix"
 DEBIAN = BUILT / "debian"
 NEW_LIBRAFT = "0.22.1"
 NEW_LIBRAFT_SHA256 = "7e45b6f24f3671c9bfd5b146814493f87cb2e560712bd469c1f5969a4b94291a"
+PYTHON = ROOT / "target" / "python-env" / "bin" / "python"
+IN_PYTHON = ROOT / "benches" / "python"
+WORKER = [PYTHON, IN_PYTHON / "worker_load.py"]
 PROGRAMS: dict[str, list[Path | str]] = {
     "floor": [BUILT / "floor"],
     "raftcore": [BUILT / "load"],
@@ -30,10 +33,8 @@ PROGRAMS: dict[str, list[Path | str]] = {
     "libraft-0.22": [BUILT / "libraft-0.22"],
     "raftcore-c": [BUILT / "raftcore-c"],
     "raftcore-go": [BUILT / "raftcore-go"],
-    "raftcore-python": [
-        ROOT / "target" / "python-env" / "bin" / "python",
-        ROOT / "benches" / "python" / "host_load.py",
-    ],
+    "raftcore-python": [PYTHON, IN_PYTHON / "host_load.py"],
+    "pysyncobj": [PYTHON, IN_PYTHON / "pysyncobj_load.py"],
     "dragonboat": [BUILT / "dragonboat"],
     "hashicorp": [BUILT / "hashicorp"],
     "raftcore-groups": [BUILT / "groups"],
@@ -72,6 +73,10 @@ def build(names: Collection[str]) -> None:
         build_for_go()
     if "raftcore-python" in names:
         call("tools/python-env")
+    if "pysyncobj" in names:
+        call("tools/python-env", "tools")
+        options = ["--quiet", "--disable-pip-version-check", "--require-hashes"]
+        call(PYTHON, "-m", "pip", "install", *options, "-r", IN_PYTHON / "requirements.txt")
     for name in {"dragonboat", "hashicorp"} & set(names):
         call("go", "build", "-o", BUILT / name, f"./{name}", cwd=HERE / "go")
 

@@ -142,6 +142,10 @@ class Figures(unittest.TestCase):
             self.assertEqual(orders_of(name, "write 256 16"), expected)
             self.assertEqual(orders_of(name, "write 1 16"), {name: "write 1 16"})
 
+    def test_pysyncobj_has_one_row_of_writes_and_none_of_reads(self) -> None:
+        self.assertEqual(orders_of("pysyncobj", "write 256 16"), {"pysyncobj": "write 256 16"})
+        self.assertEqual(orders_of("pysyncobj", "read 256"), {})
+
     def test_c_is_measured_with_blocking_calls_and_with_callbacks(self) -> None:
         for order, other in (("write 1 16", "async 1 16"), ("read 256", "async-read 256")):
             expected = {"raftcore-c": order, "raftcore-c, with callbacks": other}

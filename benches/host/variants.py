@@ -4,14 +4,19 @@ PEERS_IN_GO = ("dragonboat", "hashicorp")
 BLOCKING = ("raftcore-c", "raftcore-go", *PEERS_IN_GO)
 """The contenders whose callers are threads or goroutines that block."""
 WITH_BATCHER = ("libraft", "libraft-0.22", *PEERS_IN_GO)
+# The table of `shared_group.py`, and those of its rows that other scripts read.
+WORKERS = "Python's workers"
+OWNERS_THREAD, OWNERS_TASKS = "the owner, one thread", "the owner, 256 asyncio tasks"
+ONE_WORKER, FOUR_WORKERS = "one worker", "four workers"
+WORKERS_THREADS = "four workers, four threads each"
 
 
 def orders_of(name: str, order: str) -> dict[str, str]:
     """Returns the command for each row of the contender `name`, by the row's label. `order` is the
     workload's command, such as "write 256 16"."""
     kind, flight, *_ = order.split()
-    if kind == "read" and name.startswith("libraft"):
-        return {}  # libraft has no reads
+    if kind == "read" and name.startswith(("libraft", "pysyncobj")):
+        return {}  # these have no linearizable reads
     orders = {name: order}
     if flight == "4":
         return orders if name in BLOCKING else {}

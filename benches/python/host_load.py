@@ -3,12 +3,15 @@
 Like `examples/host/load.rs`, this program reads commands from standard input: `leader`,
 `write FLIGHT BYTES SECONDS`, `read FLIGHT SECONDS`, `fill 1` and `quit`. FLIGHT is the number of
 tasks that call the group from one event loop. If FLIGHT is 1, the blocking API is used.
+`blocking THREADS BYTES SECONDS` writes from threads, and `share SOCKET` lets workers connect.
 """
 
 import asyncio
-import json
 import sys
 import time
+from contextlib import AsyncExitStack
+
+from load import blocking, report, say
 
 import raftcore
 from raftcore import aio
@@ -29,10 +32,6 @@ class Counter(raftcore.StateMachine):
 
     def restore(self, snapshot):
         self.value = snapshot
-
-
-def say(what):
-    print("@" + json.dumps(what), flush=True)
 
 
 class Clock:
@@ -62,10 +61,7 @@ class Clock:
         if not self.is_counting:
             say({"begin": True})
         say({"end": True})
-        took = sorted(self.took) or [0]
-        p50, p99 = (round(took[len(took) * rank // 100] * 1e6) for rank in (50, 99))
-        seconds = self.end - self.begin
-        say({"n": len(self.took), "secs": seconds, "fails": 0, "p50": p50, "p99": p99})
+        report(self.took, self.end - self.begin)
 
 
 async def many(group, flight, command, seconds):
@@ -100,7 +96,7 @@ def one(group, command, seconds):
 async def main():
     id, folder, port = int(sys.argv[1]), sys.argv[2], int(sys.argv[3])
     members = {number: f"127.0.0.1:{port + number}" for number in (1, 2, 3)}
-    async with aio.Host(folder, id=id, members=members) as host:
+    async with aio.Host(folder, id=id, members=members) as host, AsyncExitStack() as stack:
         group = await host.group(Counter())
         say({"up": True})
         while True:
@@ -114,6 +110,11 @@ async def main():
                         one(group._waiting, command, float(rest[-1]))
                     else:
                         await many(group, int(flight), command, float(rest[-1]))
+                case ["blocking", threads, size, seconds]:
+                    blocking(group._waiting.propose, int(threads), int(size), float(seconds))
+                case ["share", path]:
+                    stack.enter_context(raftcore.share(group, path))
+                    say(True)
                 case ["fill", "1"]:
                     await group.propose(bytes(16))
                     say({"fails": 0})
