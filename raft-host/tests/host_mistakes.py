@@ -444,7 +444,7 @@ MISTAKES = [
     ("the engine spins while `persist` waits for a sync", "marks::a_mark_waits",
      "group/running/tick.rs", " && !self.is_ahead_of_log();", ";"),
     ("a membership change is applied before its sync", "marks::a_sole_voter",
-     "group/running/ready.rs", "has_unsynced_change = true;", "has_unsynced_change = false;"),
+     "group/running/ready.rs", "change.index > self", "false && change.index > self"),
     ("a leader appends without a bound during its sync", "syncs::a_leader_with_a_fifth",
      "group/running/propose.rs", "u64 = 256 << 10;", "u64 = u64::MAX;"),
     ("syncs run in the background on a disk that usually takes a tick", "syncs::syncs_block",

@@ -8,6 +8,7 @@ use raftcore_host::engine::{Ask, CommandKind, OperationKind, Reader};
 
 use crate::engines::{Engines, TICK};
 use crate::pair::ELECTION_TIMEOUT;
+use crate::probe::{Controls, Probe};
 use crate::syncs::{SYNC, local_read, outside, time_to_succeed, with_slow_disks, write_until};
 
 fn read_after_persist() -> OperationKind {
@@ -77,6 +78,36 @@ fn a_persist_that_falls_due_during_a_sync_delays_no_call_before_its_end() {
     assert_eq!(engines.controls[&2].stored().unwrap(), "a");
     engines.run(3 * TICK);
     assert_eq!(engines.controls[&2].stored().unwrap(), "a b c");
+}
+
+#[test]
+fn a_state_machine_is_not_late_while_a_mark_waits_for_a_sync() {
+    let mut engines = with_slow_disks(3, &[], |_| {});
+    outside(&mut engines, 2).sync_time = Some(TICK * 29 / 10);
+    // The member takes the second command before it learns that the first asks for `persist`.
+    engines.hang(2, true);
+    engines.propose(1, "persist");
+    engines.propose(1, "c");
+    engines.hang(2, false);
+    let write = engines.propose_within(TICK * 15 / 10, 2, "d", 1)[0];
+    let error = engines.wait(write).unwrap_err();
+    assert!(!error.reason.contains("state machine"), "{error}");
+}
+
+#[test]
+fn old_membership_changes_are_replayed_while_syncs_fail() {
+    let mut engines = Engines::founded_with(1, 2, |_| {});
+    let write = engines.ask_in(2, 1, Ask::Propose(CommandKind::Plain, b"x".into()));
+    engines.wait(write).unwrap();
+    let close = engines.operate_in(2, 1, OperationKind::Close { deletes: false });
+    engines.wait(close).unwrap();
+    engines.fill_disk(1, true);
+    engines.propose(1, &format!("forget:{}", "x".repeat(900_000)));
+    engines.run(ELECTION_TIMEOUT);
+    engines.ask_in(2, 1, Ask::Open(Probe::boxed(&Controls::durable())));
+    engines.run(3 * ELECTION_TIMEOUT);
+    let read = engines.operate_in(2, 1, local_read());
+    assert_eq!(engines.wait(read), Ok(b"x".into()));
 }
 
 #[test]

@@ -115,6 +115,14 @@ fn a_member_applies_what_the_others_have_synced() {
 }
 
 #[test]
+fn a_command_does_not_wait_for_the_leaders_sync_of_another_group() {
+    let mut engines = with_slow_disks(3, &[1], |_| {});
+    engines.ask_in(2, 1, Ask::Propose(CommandKind::Plain, b"x".into()));
+    let write = engines.propose(1, "b");
+    assert_eq!(time_to_succeed(&mut engines, write), Duration::ZERO);
+}
+
+#[test]
 fn a_follower_applies_an_entry_that_is_committed_before_its_sync_begins() {
     let mut engines = with_slow_disks(3, &[2], |_| {});
     engines.hold(1, 2, true);
@@ -171,7 +179,7 @@ fn commands_that_arrive_during_a_sync_share_the_next_entry() {
 #[test]
 fn held_commands_are_proposed_when_a_blocking_sync_takes_over() {
     let mut engines = with_slow_disks(1, &[1], |_| {});
-    engines.ask_in(2, 1, Ask::Propose(CommandKind::Plain, b"x".into()));
+    engines.propose(1, "x");
     let held = engines.propose(1, "b");
     engines.operate_in(2, 1, OperationKind::Snapshot);
     assert!(time_to_succeed(&mut engines, held) <= SYNC);

@@ -66,7 +66,8 @@ impl Running {
         let limit = limit.saturating_mul(if self.work.is_restoring { RESTORE_FACTOR } else { 1 });
         let limit = limit.min(context.disk.space.limits.backlog_bytes);
         self.backlog.has_commit_advanced = self.backlog.commit > commit;
-        self.backlog.is_late = applied < self.backlog.last_appliable;
+        self.backlog.is_late =
+            applied < self.backlog.last_appliable && !self.mark_awaits_sync(context);
         self.backlog.last_appliable = self.last_appliable();
         self.backlog.is_too_long = context.backlog_bytes > limit && self.backlog.is_late;
         if self.backlog.is_too_long

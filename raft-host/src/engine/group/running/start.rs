@@ -6,7 +6,7 @@ use raftcore_log::GroupStorage;
 
 use super::log::{NodeLog, configuration_at};
 use super::machine::MachineWork;
-use super::{Routes, Running, Timers};
+use super::{Replication, Routes, Running, Timers};
 use crate::engine::commands::Calls;
 use crate::engine::context::{Context, TICKS_PER_ELECTION};
 use crate::engine::failure::Failure;
@@ -114,7 +114,8 @@ impl Running {
         let is_restart = context.disk.incarnation().start > 1;
         let muted_until = is_restart.then(|| context.after_timeouts(MUTED_ELECTION_TIMEOUTS));
         let Repairs { skipped, failed } = Repairs::read(&storage)?;
-        let work = MachineWork::after_start(&storage, node.hard_state().commit, context)?;
+        let commit = node.hard_state().commit;
+        let work = MachineWork::after_start(&storage, commit, context)?;
         let mut running = Box::new(Self {
             tag: GroupTag { group: GroupId(storage.id()), identity: member_identity.identity },
             own: member_identity.member,
@@ -122,7 +123,7 @@ impl Running {
             storage,
             node,
             routes: Routes { founders, ..Routes::default() },
-            replication: Default::default(),
+            replication: Replication::new(commit),
             leadership: None,
             slowness: Default::default(),
             failures: Default::default(),
