@@ -478,8 +478,8 @@ typedef struct raftcore_host_options {
     /// at most 1 GiB.
     uint64_t max_request_bytes;
     /// The maximum time in milliseconds between applying a command and the next call of the state
-    /// machine's persist function. By default the host calls persist only when it takes a snapshot
-    /// or closes the group.
+    /// machine's persist function, plus up to two syncs of the log. By default the host calls
+    /// persist only when it takes a snapshot or closes the group.
     uint32_t persist_interval_ms;
     /// If 1, group leaders are spread evenly over the running hosts that have set this option.
     uint32_t balance_leaders;

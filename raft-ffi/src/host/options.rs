@@ -132,8 +132,8 @@ pub struct raftcore_host_options {
     /// at most 1 GiB.
     pub max_request_bytes: u64,
     /// The maximum time in milliseconds between applying a command and the next call of the state
-    /// machine's persist function. By default the host calls persist only when it takes a snapshot
-    /// or closes the group.
+    /// machine's persist function, plus up to two syncs of the log. By default the host calls
+    /// persist only when it takes a snapshot or closes the group.
     pub persist_interval_ms: u32,
     /// If 1, group leaders are spread evenly over the running hosts that have set this option.
     pub balance_leaders: u32,

@@ -110,9 +110,9 @@ pub struct Options {
     /// At most 1,024 bytes. Default none.
     pub metadata: Vec<u8>,
     /// For a state machine that stores its own state on disk: the maximum time from applying a
-    /// command to the next `persist` call. Default `None`: the state machine persists only before a
-    /// snapshot, and when it is closed. Each `persist` writes all request ids: with many of them,
-    /// choose a longer interval, or a shorter `request_window`.
+    /// command to the next `persist` call, plus up to two syncs of the log. Default `None`: the
+    /// state machine persists only before a snapshot, and when it is closed. Each `persist` writes
+    /// all request ids: with many of them, choose a longer interval, or a shorter `request_window`.
     pub persist_interval: Option<Duration>,
     /// How often the host compares the members' states with [`verify`](crate::Group::verify). A
     /// member checks once after it has started, and a leader after each interval in which commands

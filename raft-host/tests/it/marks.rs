@@ -111,23 +111,27 @@ fn old_membership_changes_are_replayed_while_syncs_fail() {
 }
 
 #[test]
-fn a_sole_voter_that_has_reported_a_removal_restarts_without_the_removed_host() {
-    let mut reported = 0;
+fn a_host_restarts_with_the_voters_that_it_has_reported() {
+    let has_reported = |engines: &Engines| {
+        let mut events = engines.sides[&1].outside.events.iter();
+        events.any(|it| matches!(it, Event::Members { voters, .. } if voters == &[1, 2]))
+    };
+    let mut reports = 0;
     for operation in 1..=8 {
-        let mut engines = Engines::founded(2);
-        outside(&mut engines, 1).events.clear();
-        let disk = &engines.disks[&1];
-        disk.fail_power_at(disk.operations() + operation);
-        let removal = Ask::Propose(CommandKind::RemoveMember, 2u64.to_le_bytes().into());
-        engines.ask(1, removal);
-        engines.run(2 * ELECTION_TIMEOUT);
-        let is_alone = |it: &Event| matches!(it, Event::Members { voters, .. } if voters == &[1]);
-        if outside(&mut engines, 1).events.iter().any(is_alone) {
-            reported += 1;
+        let mut engines = Engines::founded(3);
+        let disk = engines.disks[&1].clone();
+        disk.fail_sync_at(disk.operations() + operation, std::io::ErrorKind::Other);
+        engines.ask(1, Ask::Propose(CommandKind::RemoveMember, 3u64.to_le_bytes().into()));
+        engines.run(3 * ELECTION_TIMEOUT);
+        if has_reported(&engines) {
+            reports += 1;
+            let synced = disk.copy_of_synced();
             engines.stop_all();
+            engines.disks.insert(1, synced);
             engines.start(1);
-            engines.write(1, "a");
+            engines.run(TICK);
+            assert!(has_reported(&engines), "disk operation {operation} has failed");
         }
     }
-    assert!((1..8).contains(&reported), "{reported}");
+    assert!((1..8).contains(&reports), "{reports}");
 }
