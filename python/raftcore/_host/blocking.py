@@ -103,9 +103,9 @@ class Host:
 
     `balance_leaders` spreads the leaders of the groups over the hosts. `metadata`, at most 1024
     bytes, appears in this member's status on all hosts. `persist_interval` is the maximum number of
-    seconds between calls of a durable state machine's `persist`. The request ids of `propose_once`
-    are remembered for `request_window` seconds (default 600). `max_request_bytes` (default 64 MiB)
-    limits the size of the table that holds them.
+    seconds between calls of a durable state machine's `persist`, plus up to two syncs of the log.
+    The request ids of `propose_once` are remembered for `request_window` seconds (default 600).
+    `max_request_bytes` (default 64 MiB) limits the size of the table that holds them.
 
     `preferred_leaders` has the ids of the hosts that should lead, in any order. If this host is not
     listed, it hands each group that it leads over to a healthy voter that is. Elections ignore the
