@@ -47,8 +47,6 @@ pub(crate) struct FailedCall {
     pub(crate) follows_overload: bool,
     /// Whether it is a write that began before the last commands of an overload had expired.
     pub(crate) is_behind_overload: bool,
-    /// Whether its host has warned, since the fault began, that it pauses for its backlog.
-    pub(crate) follows_pause: bool,
     /// How many other calls wait on its member.
     pub(crate) other_calls: usize,
     /// By host: whether a job has taken more than an election timeout since the fault began.
@@ -205,7 +203,6 @@ impl Simulator {
             kind: error.kind,
             began,
             follows_overload,
-            follows_pause: self.hosts[host].paused_at > episode.began,
             other_calls: self.clients.waiting_calls(host, group),
             is_behind_overload: follows_overload && began < from,
             follows_slow_job: std::array::from_fn(|host| {
@@ -222,7 +219,6 @@ impl Simulator {
             || allowed::lacks_majority_with_space(self, error)
             || allowed::is_refused_in_queue(&call)
             || known_faults::is_sent_while_behind(&call, lag)
-            || known_faults::is_refused_after_pause(&call, lag)
             || known_faults::is_sent_while_unready(&call, progress.last_unready[host])
             || known_faults::is_interrupted_in_queue(self, &call)
             || known_faults::is_overtaken_without_majority(self, error);

@@ -500,9 +500,6 @@ pub(crate) mod known_faults {
     use crate::episodes::FailedCall;
     use crate::simulator::Simulator;
 
-    /// A member that keeps up is this many entries behind at most.
-    const FEW_ENTRIES: u64 = 3;
-
     fn is_forgiven(name: &str) -> bool {
         !std::env::var("HOST_SIM_STRICT").is_ok_and(|all| all.split(',').any(|it| it == name))
     }
@@ -510,7 +507,7 @@ pub(crate) mod known_faults {
     /// A host may fail to start because its disk is full. The guide says only that such a host
     /// warns and is not ready.
     ///
-    /// `HOST_SIM_STRICT=full-stop HOST_SIM_OPERATOR=wipe HOST_SIM_SEED=6`
+    /// `HOST_SIM_STRICT=full-stop HOST_SIM_OPERATOR=wipe HOST_SIM_SEED=7`
     pub(crate) fn cannot_start_on_full_disk(reason: &str) -> bool {
         reason.contains("the disk is full") && is_forgiven("full-stop")
     }
@@ -518,24 +515,14 @@ pub(crate) mod known_faults {
     /// A write that waited behind an overload may time out on a member that is ready, but has
     /// applied `lag` entries fewer than the member that is furthest ahead.
     ///
-    /// `HOST_SIM_STRICT=stays-behind HOST_SIM_OPERATOR=overload HOST_SIM_SEED=48`
+    /// `HOST_SIM_STRICT=stays-behind HOST_SIM_OPERATOR=overload,slow-links HOST_SIM_SEED=6`
     pub(crate) fn is_sent_while_behind(call: &FailedCall, lag: u64) -> bool {
+        // A member that keeps up is this many entries behind at most.
+        const FEW_ENTRIES: u64 = 3;
         call.is_behind_overload
             && call.kind == ErrorKind::OutcomeUnknown
             && lag > FEW_ENTRIES
             && is_forgiven("stays-behind")
-    }
-
-    /// A write may be refused long after an overload, on a member that has paused for its backlog
-    /// and is still behind. That needs a tiny `snapshot_bytes`.
-    ///
-    /// `HOST_SIM_STRICT=paused HOST_SIM_OPERATOR=all HOST_SIM_SEED=11`
-    pub(crate) fn is_refused_after_pause(call: &FailedCall, lag: u64) -> bool {
-        call.follows_overload
-            && call.follows_pause
-            && call.kind == ErrorKind::NotAccepted
-            && lag > FEW_ENTRIES
-            && is_forgiven("paused")
     }
 
     /// An overload may make a healthy member unready, even the leader. A write that waited behind
@@ -582,7 +569,7 @@ pub(crate) mod known_faults {
     /// command that it turns back then may be refused, because a later one is taken first.
     ///
     /// `HOST_SIM_STRICT=overtaken HOST_SIM_OPERATOR=slow-apply,slow-disk,slow-links
-    /// HOST_SIM_SEED=34`
+    /// HOST_SIM_SEED=15`
     pub(crate) fn is_overtaken_without_majority(sim: &Simulator, error: &Error) -> bool {
         error.kind == ErrorKind::NotAccepted
             && error.reason.contains("took a later one first")

@@ -89,8 +89,6 @@ pub(crate) struct HostState {
     /// When the host's state machines finish the work that they started while `apply` was slowed
     /// down. The host counts as unhealthy until this time.
     pub(crate) applies_until: u64,
-    /// When the host last warned that it accepts no entries until it has applied its backlog.
-    pub(crate) paused_at: u64,
     /// By group: whether the host's application has closed the group, or has not opened it yet.
     pub(crate) is_closed: [bool; GROUPS],
     /// The group that the host's application will open late at its next start, and the delay.
@@ -147,7 +145,6 @@ impl HostState {
             apply_time: 0,
             apply_calls: Arc::default(),
             applies_until: 0,
-            paused_at: 0,
             is_closed: [false; GROUPS],
             late_group: None,
             had_space_at: 0,
@@ -322,9 +319,6 @@ impl Simulator {
             && reason.starts_with("no snapshot was made")
         {
             self.hosts[host].watches[*group as usize - 1].on_attempt(self.world.now, &self.plan);
-        }
-        if matches!(event, HostEvent::Warning { reason, .. } if reason.contains("its backlog")) {
-            self.hosts[host].paused_at = self.world.now;
         }
         if let Snapshot { group, index, what } = event {
             let (group, report) = (*group as usize - 1, Report::of(what));
