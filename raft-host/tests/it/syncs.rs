@@ -357,6 +357,16 @@ fn syncs_block_on_a_disk_that_is_tight_or_usually_takes_a_tick() {
 }
 
 #[test]
+fn the_sync_after_one_of_three_ticks_blocks() {
+    let mut engines = with_slow_disks(1, &[], |_| {});
+    outside(&mut engines, 1).sync_time = Some(3 * TICK);
+    for time in [3 * TICK, Duration::ZERO] {
+        let write = engines.propose(1, "b");
+        assert_eq!(time_to_succeed(&mut engines, write), time);
+    }
+}
+
+#[test]
 fn a_state_machine_is_not_late_for_entries_that_wait_for_a_sync() {
     let mut engines = with_slow_disks(3, &[], always_persist);
     outside(&mut engines, 2).sync_time = Some(TICK * 9 / 10);
