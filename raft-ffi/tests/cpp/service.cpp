@@ -26,10 +26,15 @@ struct text_codec {
     {
         std::istringstream in{std::string(text)};
         in.imbue(std::locale::classic());
-        return bool((in >> ... >> values));
+        return (in >> ... >> values) && in.eof();
     }
     static std::string encode(const take &it) { return it.owner + " " + std::to_string(it.for_ms); }
-    static bool decode(std::string_view text, take &it) { return parse(text, it.owner, it.for_ms); }
+    static bool decode(std::string_view text, take &it)
+    {
+        const size_t space = text.rfind(' '); // The owner can contain spaces.
+        it.owner = text.substr(0, space);
+        return space != text.npos && parse(text.substr(space), it.for_ms);
+    }
     static std::string encode(const token &it)
     {
         return std::to_string(it.term) + " " + std::to_string(it.index);
@@ -45,6 +50,9 @@ struct lease : raftcore::typed_state_machine<take, token, text_codec> {
 
     raftcore::result<token> execute(const take &command, raftcore::position at) override
     {
+        if (command.owner.empty()) return rejected("the owner has no name");
+        if (command.for_ms < 1 || command.for_ms > 86'400'000)
+            return rejected("a lease lasts from a millisecond to a day");
         if (!owner.empty()) return rejected("held by " + owner);
         owner = command.owner;
         expires = at.time + std::chrono::milliseconds(command.for_ms);
@@ -68,8 +76,8 @@ struct lease : raftcore::typed_state_machine<take, token, text_codec> {
     {
         in.imbue(std::locale::classic());
         int64_t time = 0;
-        owner.clear();
-        in >> time >> owner;
+        (in >> time).ignore(1); // All that follows the space is the owner.
+        owner.assign(std::istreambuf_iterator<char>(in), {});
         expires = std::chrono::microseconds(time);
     }
 };
@@ -124,12 +132,42 @@ static void a_lease_expires_without_a_call(host &all)
     CHECK(group.read([](const lease &state) { return state.owner.empty(); }).value());
 }
 
-static void a_command_that_cannot_be_decoded_is_refused_or_stops_the_member(host &all)
+static void any_owner_keeps_the_lease_through_a_snapshot(host &all)
+{
+    using namespace std::string_literals;
+    uint64_t id = 30;
+    for (const auto &owner : {"worker 7"s, " ada "s, " "s, "a\r\nb\n"s, "Zo\u00eb"s, "a\0b"s}) {
+        lease_group group = open_lease(all, ++id);
+        OK(group.propose({owner, 3'600'000}));
+        const lease granted = group.read([](const lease &state) { return state; }).value();
+        OK(group.snapshot());
+        OK(group.close());
+        group = open_lease(all, id);
+        const lease restored = group.read([](const lease &state) { return state; }).value();
+        CHECK(granted.owner == owner && restored.owner == owner);
+        CHECK(restored.expires == granted.expires);
+        FAILS(group.propose({"bob", 1}), RAFTCORE_ERR_REJECTED);
+        OK(group.close());
+    }
+}
+
+static void a_lease_needs_an_owner_and_a_duration(host &all)
+{
+    lease_group group = open_lease(all, 30);
+    for (const take &wrong : {take{"", 1}, take{"ada", 0}, take{"ada", INT64_MAX}})
+        FAILS(group.propose(wrong), RAFTCORE_ERR_REJECTED);
+}
+
+static void the_codec_decodes_no_command_with_an_unknown_field()
+{
+    take command;
+    for (const char *text : {"", "ada", "7", "ada ", "ada 1000,urgent"})
+        CHECK(!text_codec::decode(text, command));
+}
+
+static void a_committed_command_that_cannot_be_decoded_stops_the_member(host &all)
 {
     lease_group group = open_lease(all, 3);
-    FAILS(group.propose({"two words", 1}), RAFTCORE_ERR_MISUSE);
-    FAILS(group.propose_once_async("id", {"two words", 1}).get(), RAFTCORE_ERR_MISUSE);
-    CHECK(group.barrier().value() == 0);
     CHECK(!group.group::propose("from a newer program"));
     wait_until([&] { return group.state().value()->stopped != nullptr; });
     CHECK(std::strstr(group.state().value()->stopped, "command 1 cannot be decoded") != nullptr);
@@ -155,6 +193,14 @@ struct initials : raftcore::typed_state_machine<std::string, std::string, picky_
     void save(std::ostream &) const override {}
     void restore(std::istream &) override {}
 };
+
+static void a_command_that_cannot_be_decoded_is_refused(host &all)
+{
+    auto group = raftcore::typed_group<initials>::open(all, 10, std::make_shared<initials>());
+    FAILS(group.value().propose("?"), RAFTCORE_ERR_MISUSE);
+    FAILS(group.value().propose_once_async("id", "?").get(), RAFTCORE_ERR_MISUSE);
+    CHECK(group.value().barrier().value() == 0);
+}
 
 static void a_result_that_the_codec_cannot_handle_fails_only_its_caller(host &all)
 {
@@ -312,6 +358,7 @@ int main()
 {
     the_lease_agrees_under_faults();
     the_lease_and_its_codec_ignore_the_global_locale();
+    the_codec_decodes_no_command_with_an_unknown_field();
     const temporary root;
     raftcore::host_options options{1, {{1, "127.0.0.1:0"}}};
     options.election_timeout = 300ms;
@@ -319,7 +366,10 @@ int main()
     host all = host::open(root / "service", options).value();
     commands_and_reads_have_their_own_types(all);
     a_lease_expires_without_a_call(all);
-    a_command_that_cannot_be_decoded_is_refused_or_stops_the_member(all);
+    any_owner_keeps_the_lease_through_a_snapshot(all);
+    a_lease_needs_an_owner_and_a_duration(all);
+    a_committed_command_that_cannot_be_decoded_stops_the_member(all);
+    a_command_that_cannot_be_decoded_is_refused(all);
     a_result_that_the_codec_cannot_handle_fails_only_its_caller(all);
     a_read_releases_its_captures_also_when_it_never_runs(all);
     the_leader_works_until_its_task_is_destroyed(all);
