@@ -20,6 +20,7 @@ class Bank:
 
 
 async def deposit(node, request, amount):
+    """After NotLeader, an earlier attempt may still commit: give the leader the same `request`."""
     while True:
         try:
             async with asyncio.timeout(5):

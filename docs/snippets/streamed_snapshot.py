@@ -12,12 +12,16 @@ class Lines:
         self.node = Node(
             raftcore.Config(id=1),
             storage=storage,
-            apply=lambda entry: self.lines.append(entry.data),
+            apply=self.apply,
             # These two take long, so they run in another thread. No entry is applied meanwhile.
             snapshot=lambda: asyncio.to_thread(self.write_file),
             restore=lambda snapshot: asyncio.to_thread(self.read_file, snapshot),
             snapshot_entries=2,  # Use thousands in production.
         )
+
+    def apply(self, entry):
+        # The file separates the lines by their ends, so each must have exactly one.
+        self.lines += [line + b"\n" for line in entry.data.removesuffix(b"\n").split(b"\n")]
 
     def write_file(self):
         with self.storage.write_snapshot(self.node.applied) as file:
@@ -42,5 +46,6 @@ async def add(*lines):
         return state.lines
 
 
-asyncio.run(add(b"one\n", b"two\n", b"three\n"))
-assert asyncio.run(add(b"four\n")) == [b"one\n", b"two\n", b"three\n", b"four\n"]
+before = asyncio.run(add(b"one", b"two\r\n\nth\xc3\xa9 vert", b"three\n"))
+assert asyncio.run(add(b"four\n")) == [*before, b"four\n"]
+assert before == [b"one\n", b"two\r\n", b"\n", b"th\xc3\xa9 vert\n", b"three\n"]

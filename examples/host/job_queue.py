@@ -17,6 +17,8 @@ class Queue(raftcore.StateMachine):
 
     def apply(self, command, at):
         if command.startswith(b"push "):
+            if b"\n" in command:
+                raise raftcore.Rejected("a job is one line")
             self.jobs[at.index] = command[5:]
             return b"%d" % at.index
         if command != b"pop":

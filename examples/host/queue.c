@@ -25,18 +25,21 @@ static raftcore_status apply(void *user_data, const raftcore_command *command,
 {
     struct jobs *jobs = user_data;
     const char *text = (const char *)command->data.data;
-    int len = (int)command->data.len - 5;
-    if (len >= 0 && memcmp(text, "push ", 5) == 0) {
+    size_t len = command->data.len;
+    if (len >= 5 && memcmp(text, "push ", 5) == 0) {
         char *line = jobs->text + jobs->len;
-        if (jobs->len + len + 24 > sizeof jobs->text) return reject(answer, "the queue is full");
-        jobs->len +=
-            sprintf(line, "%llu %.*s\n", (unsigned long long)command->index, len, text + 5);
-        return raftcore_output_write(answer, line, strcspn(line, " "), NULL);
+        if (memchr(text, '\n', len) != NULL) return reject(answer, "a job is one line");
+        if (jobs->len + len + 19 > sizeof jobs->text) return reject(answer, "the queue is full");
+        size_t digits = sprintf(line, "%llu", (unsigned long long)command->index);
+        memcpy(line + digits, text + 4, len - 4); /* the space and the job */
+        jobs->len += digits + len - 4;
+        jobs->text[jobs->len++] = '\n';
+        return raftcore_output_write(answer, line, digits, NULL);
     }
-    if (command->data.len != 3 || memcmp(text, "pop", 3) != 0)
+    if (len != 3 || memcmp(text, "pop", 3) != 0)
         return reject(answer, "the commands are: push JOB, pop, list");
     if (jobs->len == 0) return reject(answer, "no job");
-    size_t first = strcspn(jobs->text, "\n");
+    size_t first = (char *)memchr(jobs->text, '\n', jobs->len) - jobs->text;
     raftcore_output_write(answer, jobs->text, first, NULL);
     jobs->len -= first + 1;
     memmove(jobs->text, jobs->text + first + 1, jobs->len);

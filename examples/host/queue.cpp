@@ -16,6 +16,7 @@ class queue : public raftcore::state_machine
     applied apply(std::string_view command, raftcore::position at) override
     {
         if (command.substr(0, 5) == "push ") {
+            if (command.find('\n') != command.npos) return applied::rejected("a job is one line");
             jobs[at.index] = command.substr(5);
             return std::to_string(at.index);
         }

@@ -4,36 +4,36 @@
 //! prints the job's number, `pop` takes the oldest job, and `list` shows the remaining jobs.
 
 use raftcore_host::{ApplyError, At, Host, Options, StateMachine};
-use std::collections::BTreeMap;
-use std::io::{self, BufRead, Read, Write};
+use std::collections::VecDeque;
+use std::io::{self, BufRead, BufReader, Read, Write};
 
+/// The jobs, oldest first. Each is a line that begins with the job's number.
 #[derive(Default)]
-struct Queue(BTreeMap<u64, String>);
+struct Queue(VecDeque<Vec<u8>>);
 
 impl StateMachine for Queue {
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {
         if let Some(job) = command.strip_prefix(b"push ") {
-            self.0.insert(at.index, String::from_utf8_lossy(job).into());
-            return Ok(at.index.to_string().into());
+            if job.contains(&b'\n') {
+                return Err(ApplyError::rejected("a job is one line"));
+            }
+            let number = at.index.to_string();
+            self.0.push_back([number.as_bytes(), b" ", job].concat());
+            return Ok(number.into());
         }
         if command != b"pop" {
             return Err(ApplyError::rejected("the commands are: push JOB, pop, list"));
         }
-        let (number, job) = self.0.pop_first().ok_or(ApplyError::rejected("no job"))?;
-        Ok(format!("{number} {job}").into())
+        self.0.pop_front().ok_or(ApplyError::rejected("no job"))
     }
     fn read(&self, _query: &[u8]) -> Vec<u8> {
-        let lines = self.0.iter().map(|(n, job)| format!("{n} {job}\n"));
-        lines.collect::<String>().into()
+        self.0.iter().flat_map(|job| [job, &b"\n"[..]].concat()).collect()
     }
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
         out.write_all(&self.read(b""))
     }
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
-        let text = io::read_to_string(from)?;
-        let jobs = text.lines().filter_map(|line| line.split_once(' '));
-        let jobs = jobs.filter_map(|(n, job)| Some((n.parse().ok()?, job.into())));
-        self.0 = jobs.collect();
+        self.0 = BufReader::new(from).split(b'\n').collect::<io::Result<_>>()?;
         Ok(())
     }
 }

@@ -404,7 +404,7 @@ static void receive(void) {
     if (len > 2 && data[0] == 0) /* A Raft message follows a zero byte and the sender's id. */
         on_message((uint8_t)data[1], data + 2, (size_t)len - 2, from.sin_port);
     else
-        on_command(data, from.sin_port);
+        on_command(strlen(data) == (size_t)len ? data : "", from.sin_port); /* No zero bytes. */
 }
 
 static int64_t now_ms(void) {

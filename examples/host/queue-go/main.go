@@ -22,6 +22,9 @@ type queue []byte
 
 func (q *queue) Apply(command []byte, at host.At) ([]byte, error) {
 	if job, ok := bytes.CutPrefix(command, []byte("push ")); ok {
+		if bytes.ContainsRune(job, '\n') {
+			return nil, host.Rejection("a job is one line")
+		}
 		*q = fmt.Appendf(*q, "%d %s\n", at.Index, job)
 		return fmt.Append(nil, at.Index), nil
 	}

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests the job queue programs of examples/host with typos, late starts and Ctrl-C.
+"""Tests the job queue programs of examples/host with typos, odd jobs, late starts and Ctrl-C.
 
     tests/host/examples/queues.py           all tests
     tests/host/examples/queues.py -k first  options go to unittest
@@ -16,12 +16,20 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
 
-from processes import PATIENCE_SECONDS, RETRYABLE, ClusterTest
+from built import INSTALLED
+from processes import PATIENCE_SECONDS, RETRYABLE, Cluster, ClusterTest
 
 ROOT = Path(__file__).resolve().parents[3]
 PYTHON = ROOT / "target/python-env/bin/python"
 FIRST = (PYTHON, ROOT / "examples/host/first.py")
 QUEUE_C = (ROOT / "target/queues/queue-c",)
+QUEUES = {
+    "C": QUEUE_C,
+    "C++": (ROOT / "target/queues/queue-cpp",),
+    "Go": (ROOT / "target/queues/queue-go",),
+    "Python": (PYTHON, ROOT / "examples/host/job_queue.py"),
+    "Rust": (ROOT / "target/debug/examples/queue",),
+}
 USAGE = "the commands are: push JOB, pop, list"
 
 
@@ -76,6 +84,25 @@ class Examples(ClusterTest):
 
     def test_the_rust_queue_keeps_its_jobs_after_a_misspelt_command(self) -> None:
         self.check_typos(ROOT / "target/debug/examples/queue")
+
+    def test_every_queue_keeps_odd_jobs_through_a_snapshot(self) -> None:
+        jobs = [b"a\0b", b" green  tea ", b"", b"tea\r", "th\u00e9".encode(), b"th\xe9"]
+        for language, command in QUEUES.items():
+            with self.subTest(language), Cluster() as cluster:
+                for id in (1, 2):
+                    cluster.start(id, *command, id)
+                third = cluster.start(3, PYTHON, Path(__file__).with_name("queue_member.py"))
+                self.assertIn("no job", cluster[1].call("pop"))
+                for job in jobs * 2:
+                    self.assertRegex(third.call(repr(b"push " + job)), r"^b'\d+'$")
+                self.assertIn("a job is one line", third.call(repr(b"push tea\n9 milk")))
+                self.assertRegex(third.call(repr(b"pop")), r"^b'\d+ a\\x00b'$")
+                self.assertEqual(third.call("verify"), "differing (), silent ()")
+                snapshot = (INSTALLED / "bin/raftcore", "snapshot", cluster.folder / "queue-1")
+                subprocess.check_output(snapshot, timeout=PATIENCE_SECONDS)
+                cluster.kill(1)
+                self.assertIn(USAGE, cluster.start(1, *command, 1).call("typo"))
+                self.assertEqual(third.call("verify"), "differing (), silent ()")
 
     def test_readme_program_works_if_members_start_late_and_exits_quietly_on_ctrl_c(self) -> None:
         early = self.cluster.start(1, *FIRST, 1)
