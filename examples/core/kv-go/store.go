@@ -255,7 +255,9 @@ func (s *store) write(rd *raft.Ready) error {
 	if err := s.wal.Save(hard, rd.Entries); err != nil {
 		return err
 	}
-	if !raft.IsEmptySnap(rd.Snapshot) {
+	// Save syncs for entries, but not for a new commit index. MustSync is also set if that index
+	// commits a membership change, which a restart must not forget.
+	if !raft.IsEmptySnap(rd.Snapshot) || rd.MustSync && len(rd.Entries) == 0 {
 		return s.wal.Sync()
 	}
 	return nil

@@ -95,6 +95,27 @@ func offsets(t *testing.T, path string) []int64 {
 	return all
 }
 
+// A Ready that commits a membership change has MustSync, also if only its commit index is new.
+func TestCommitIndexWithMustSyncSurvivesAKill(t *testing.T) {
+	smallFiles(t, 1<<14)
+	folder, killed := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "data")
+	s, _, err := open(t, folder)
+	must(t, err)
+	appended := ready(1, 1, "a", "removal")
+	appended.HardState.Commit = ref(uint64(1))
+	must(t, s.save(appended))
+	must(t, s.save(&raft.Ready{HardState: ready(1, 2, "removal").HardState, MustSync: true}))
+	// Copy the files before closing the log, which would write its buffer.
+	must(t, os.CopyFS(killed, os.DirFS(folder)))
+	must(t, s.close())
+	s, found, err := open(t, killed)
+	must(t, err)
+	must(t, s.close())
+	if commit := found.hard.GetCommit(); commit != 2 {
+		t.Errorf("the commit index is %d", commit)
+	}
+}
+
 // A flipped bit anywhere in the log is detected or harmless: synced entries are never truncated.
 func TestFlippedBitLosesNoEntry(t *testing.T) {
 	smallFiles(t, 1<<14)
