@@ -275,8 +275,8 @@ typedef struct raftcore_state_machine {
     /// by itself. If the result is NULL, the host calls state_digest or save. If this callback or
     /// save_frozen fails, this member reports no digest, and keeps running.
     ///
-    /// Up to 16 of these copies can be alive beside the snapshot's, so this suits only copies that
-    /// share memory with the state. Closing the group or the host makes the writes of save_frozen
+    /// Each pending check holds a copy, up to 16 beside the snapshot's, so let the copies share
+    /// their values with the state. Closing the group or the host makes the writes of save_frozen
     /// fail, and waits until it returns. Since 0.1.8.
     raftcore_freeze_fn freeze_digest;
 } raftcore_state_machine;

@@ -93,6 +93,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let members = (1..=3).map(|id| (id, format!("127.0.0.1:{}", 7100 + id)));
     let mut options = Options::new(id, members);
     options.balance_leaders = true;
+    // Commands wait during a check. For a large state, implement `freeze_digest`.
     options.verify_interval = Some(Duration::from_secs(60));
     let host = Host::open(format!("shards-{id}"), &options)?;
     let store = Store::open(&host)?;

@@ -174,8 +174,8 @@ public:
     /// `freeze()`; the host never does that by itself. If the function is empty, the host calls
     /// `state_digest` or `save`.
     ///
-    /// Up to 16 of these copies can be alive beside the snapshot's, so this suits only copies that
-    /// share memory with the state. The host may destroy a function without calling it. Closing the
+    /// Each pending check holds a copy, up to 16 beside the snapshot's, so let the copies share
+    /// their values with the state. The host may destroy a function without calling it. Closing the
     /// group or the host makes the function's writes fail, and waits until it returns.
     virtual std::function<void(std::ostream &)> freeze_digest() const { return {}; }
 

@@ -9,10 +9,11 @@ import (
 
 // The kinds of errors, which tell the caller whether a call took effect. Compare with [errors.Is].
 var (
-	// ErrNotAccepted: the call had no effect and will have none. It is safe to retry.
+	// ErrNotAccepted: the call had no effect and will have none. It is safe to retry. A call
+	// whose context has ended fails with it too, so check ctx.Err() before each retry.
 	ErrNotAccepted = errors.New("not accepted")
 	// ErrOutcomeUnknown: the command may have been applied, or may be applied later. Retry it only
-	// in a [Session], or with its request id ([Group.ProposeOnce]).
+	// in a [Session], or with its request id ([Group.ProposeOnce]), and while ctx.Err() is nil.
 	ErrOutcomeUnknown = errors.New("the outcome is unknown")
 	// ErrCannotContinue: this process cannot continue. The failure affects either this group or all
 	// groups of the host. Fix the cause, and then restart the process.
@@ -31,6 +32,8 @@ var ErrRequestIDReused = errors.New("the request id was used for another command
 // compare it with a constant by [errors.Is]. A read fails with a Rejection when [Querier.Query] or
 // the read function panics. A retried request fails with a Rejection if its command was skipped
 // with [Group.SkipCommand].
+//
+// If Apply wraps a Rejection, as with fmt.Errorf, the caller gets only the Rejection's own text.
 type Rejection string
 
 func (r Rejection) Error() string { return string(r) }

@@ -13,7 +13,7 @@ import (
 	"github.com/raftcore/raftcore/bindings/go/host"
 )
 
-type shop struct{ Stock int }
+type shop struct{ Stock uint }
 
 func (s *shop) Save(w io.Writer) error    { return json.NewEncoder(w).Encode(s) }
 func (s *shop) Restore(r io.Reader) error { return json.NewDecoder(r).Decode(s) }
@@ -22,7 +22,7 @@ func (s *shop) Restore(r io.Reader) error { return json.NewDecoder(r).Decode(s) 
 
 const ErrSoldOut = host.Rejection("sold out")
 
-func (s *shop) Apply(count int, _ host.At) (int, error) {
+func (s *shop) Apply(count uint, _ host.At) (uint, error) {
 	if count > s.Stock {
 		return 0, ErrSoldOut // Every member gets this error, and nothing has changed.
 	}
@@ -30,7 +30,7 @@ func (s *shop) Apply(count int, _ host.At) (int, error) {
 	return s.Stock, nil
 }
 
-func buy(ctx context.Context, group *host.TypedGroup[*shop, int, int]) (bool, error) {
+func buy(ctx context.Context, group *host.TypedGroup[*shop, uint, uint]) (bool, error) {
 	_, err := group.Propose(ctx, 1)
 	if errors.Is(err, ErrSoldOut) {
 		return false, nil

@@ -32,6 +32,9 @@ type lease struct {
 }
 
 func (l *lease) Apply(command acquire, at host.At) (token, error) {
+	if command.Holder == "" {
+		return token{}, host.Rejection("the holder has no name")
+	}
 	if l.Holder != command.Holder && at.Time.Before(l.Until) {
 		return token{}, host.Rejection("held by " + l.Holder)
 	}

@@ -10,6 +10,9 @@
 // With [OpenTyped] and [ReadTyped], commands, results and reads use the application's own Go types
 // instead of bytes.
 //
+// Wherever an error allows a retry, check ctx.Err() first: a call whose context has ended fails at
+// once with [ErrNotAccepted].
+//
 // Each of the host's threads occupies one of the Go scheduler's processors while it runs or waits
 // in C code. On a machine with few cores and little other work, raising GOMAXPROCS by two above its
 // default increases throughput.
@@ -77,6 +80,7 @@ type Options struct {
 	Logger *slog.Logger
 	// OnEvent receives events about leaders, members, snapshots and faults. If the function is
 	// slow, it gets only the latest events. It must not call [runtime.Goexit]: see [StateMachine].
+	// Calls on the host fail inside it, even [Group.Status]: make them in a new goroutine.
 	OnEvent func(Event)
 	// FirstStart selects whether this host bootstraps new groups or waits to be added to existing
 	// ones.
@@ -254,7 +258,8 @@ func (h *Host) Address() (string, error) {
 }
 
 // Metrics returns a handler that serves the counters and the state of all groups in Prometheus's
-// text format.
+// text format. It writes a whole response, so do not call it after another handler. "Metrics and
+// events" in the guide (docs/src/host-go.md) joins it with client_golang.
 func (h *Host) Metrics() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		metrics, err := h.host.Metrics()

@@ -364,3 +364,37 @@ func TestMembershipCallsWorkAndInvalidArgumentsAreRejected(t *testing.T) {
 		t.Errorf("%v, %v", recovered, err)
 	}
 }
+
+func TestOnEventGetsTheStatusOnlyInANewGoroutine(t *testing.T) {
+	groups, errs := make(chan *Group, 1), make(chan error, 2)
+	options := alone()
+	var once sync.Once
+	options.OnEvent = func(event Event) {
+		if event.Kind == EventLeader {
+			once.Do(func() {
+				group := <-groups
+				ask := func() { _, err := group.Status(); errs <- err }
+				ask()
+				go ask()
+			})
+		}
+	}
+	_, group := open(t, t.TempDir(), options, &list{})
+	groups <- group
+	if inside, outside := <-errs, <-errs; !errors.Is(inside, ErrMisuse) || outside != nil {
+		t.Errorf("inside: %v; in a new goroutine: %v", inside, outside)
+	}
+}
+
+type wrapping struct{ list }
+
+func (*wrapping) Apply([]byte, At) ([]byte, error) {
+	return nil, fmt.Errorf("order 7: %w", Rejection("sold out"))
+}
+
+func TestAWrappedRejectionKeepsOnlyItsOwnText(t *testing.T) {
+	_, group := open(t, t.TempDir(), alone(), &wrapping{})
+	if _, err := group.Propose(t.Context(), nil); err != Rejection("sold out") {
+		t.Error(err)
+	}
+}

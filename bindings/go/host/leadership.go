@@ -84,7 +84,7 @@ func (g *Group) nextLeadership(ctx context.Context, knownTerm uint64) (uint64, e
 // WatchLeadership waits until this member's leadership term differs from knownTerm, and returns the
 // new leadership term. While this member is the leader and its state is up to date, the leadership
 // term is the current Raft term. At all other times it is 0. The error is [ErrNotAccepted] if
-// nothing changed before the timeout. [Group.Lead] is built on WatchLeadership.
+// nothing changed before the timeout, or if ctx has ended. [Group.Lead] is built on it.
 func (g *Group) WatchLeadership(ctx context.Context, knownTerm uint64) (uint64, error) {
 	return wait(ctx, g.host, func() *Pending[uint64] {
 		return g.WatchLeadershipAsync(ctx, knownTerm)

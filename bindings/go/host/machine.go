@@ -147,8 +147,8 @@ type Digester interface {
 }
 
 // DigestFreezer is a [StateMachine] that can keep applying commands while its digest for
-// [Group.Verify] is being computed. Up to 16 of its copies can be alive beside the snapshot's, so
-// it suits only copies that share memory with the state.
+// [Group.Verify] is being computed. Each pending check holds a copy, up to 16 beside the
+// snapshot's, so avoid a deep copy. maps.Clone is safe if Apply never changes a value in place.
 type DigestFreezer interface {
 	// FreezeDigest captures a point-in-time copy of the state, and returns a function that writes
 	// the bytes that StateDigest would return now, or else those of Save. So a state machine that

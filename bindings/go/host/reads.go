@@ -112,7 +112,7 @@ func (g *Group) BarrierAsync(ctx context.Context) *Pending[uint64] {
 // WaitForNewer waits until this member has applied a command with an index above the given one, and
 // returns [Group.Index]. The error is [ErrNotAccepted] if no such command is applied before the
 // timeout, or if 65,536 such calls are already waiting in the group. A cancelled call does not
-// count towards that limit.
+// count towards that limit. It fails with ErrNotAccepted too, so check ctx.Err() before a retry.
 func (g *Group) WaitForNewer(ctx context.Context, index uint64) (uint64, error) {
 	return wait(ctx, g.host, func() *Pending[uint64] { return g.WaitForNewerAsync(ctx, index) })
 }

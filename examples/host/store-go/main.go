@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -39,6 +40,11 @@ func (s store) Apply(c change, _ host.At) (struct{}, error) {
 
 func (s store) Save(w io.Writer) error    { return json.NewEncoder(w).Encode(s) }
 func (s store) Restore(r io.Reader) error { clear(s); return json.NewDecoder(r).Decode(&s) }
+
+// Freeze and FreezeDigest let commands go on during a snapshot and a check. A shallow copy is
+// enough, because Apply replaces a value, and never changes one in place.
+func (s store) Freeze() func(io.Writer) error       { return maps.Clone(s).Save }
+func (s store) FreezeDigest() func(io.Writer) error { return s.Freeze() }
 
 var errNoKey = errors.New("no such key")
 
@@ -114,7 +120,6 @@ func main() {
 	member := flag.String("join", "", "the URL of a member to join; if empty, start a new store")
 	flag.Parse()
 	options := host.Options{ID: *id, Members: map[uint64]string{*id: *raft}, Metadata: *web}
-	// Commands wait during each check: about a second for 200,000 keys. See host.DigestFreezer.
 	options.VerifyInterval = time.Minute
 	if *member != "" {
 		options.Members, options.Listen = nil, *raft

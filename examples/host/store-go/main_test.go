@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"math/rand/v2"
 	"strconv"
 	"strings"
@@ -18,6 +19,26 @@ func TestRestoreReplacesTheState(t *testing.T) {
 	err := restored.Restore(strings.NewReader(saved.String()))
 	if err != nil || len(restored) != 1 || string(restored["tea"]) != "green" {
 		t.Errorf("%q, %v", restored, err)
+	}
+}
+
+func TestFrozenCopiesSeeNoLaterCommand(t *testing.T) {
+	state := store{"tea": []byte("green"), "milk": nil}
+	var before strings.Builder
+	if err := state.Save(&before); err != nil {
+		t.Fatal(err)
+	}
+	snapshot, digest := host.Freezer(state).Freeze(), host.DigestFreezer(state).FreezeDigest()
+	_, _ = state.Apply(change{Key: "tea", Value: []byte("black")}, host.At{})
+	_, _ = state.Apply(change{Key: "milk", Delete: true}, host.At{})
+	if err := state.Restore(strings.NewReader(`{"tea": "cmVk"}`)); err != nil {
+		t.Fatal(err)
+	}
+	for _, write := range []func(io.Writer) error{snapshot, digest} {
+		var frozen strings.Builder
+		if err := write(&frozen); err != nil || frozen.String() != before.String() {
+			t.Errorf("%s, %v; wanted %s", &frozen, err, &before)
+		}
 	}
 }
 

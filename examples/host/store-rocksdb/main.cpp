@@ -26,8 +26,8 @@ uint64_t parse_id(std::string_view text)
 
 std::string address_of(uint64_t id) { return "127.0.0.1:" + std::to_string(7100 + id); }
 
-// Compares the members' states. Each member hashes the output of its `save`, and applies no
-// commands meanwhile. So a large store needs a long timeout, and a quiet hour.
+// Compares the members' states. Each member hashes its whole database while commands go on, so a
+// large store needs a long timeout.
 std::string verify(raftcore::group &group)
 {
     // Without a quorum, fail after the default timeout.
@@ -63,7 +63,7 @@ try {
     options.listen = address_of(options.id);
     // This limits the changes that the store holds in memory, and the replay after a crash.
     options.persist_interval = 1s;
-    // Commands wait while a check reads the whole database, so checks are rare.
+    // A check reads the whole database, so checks are rare.
     options.verify_interval = 10min;
     // By default the host prints little more than warnings. This also shows each snapshot.
     options.on_event = [](const raftcore::event &it) { std::fprintf(stderr, "%s\n", it.text); };

@@ -160,9 +160,9 @@ pub trait StateMachine: Send {
     /// would write. So without `state_digest`, this can return [`freeze`](Self::freeze). With the
     /// default, `None`, commands wait for the digest.
     ///
-    /// Up to 16 such copies can be alive beside a snapshot's, so use only copies that share memory.
-    /// Closing the group makes the copy's writes fail, and waits for it to return. If the copy
-    /// fails, the member reports no digest and keeps running.
+    /// Each pending check holds a copy, up to 16 beside the snapshot's, so let the copies share
+    /// their values with the state. Closing the group makes the copy's writes fail, and waits for
+    /// it to return. If the copy fails, the member reports no digest and keeps running.
     fn freeze_digest(&self) -> Option<Frozen> {
         None
     }

@@ -52,6 +52,7 @@ impl Settings {
         let members = env::var("STORE_MEMBERS").unwrap_or_else(|_| LOCAL_MEMBERS.to_owned());
         let members: Result<Vec<_>, _> = members.split(',').map(member).collect();
         let mut options = Options::new(id, members?);
+        // Commands wait during a check. For a large state, implement `freeze_digest`.
         options.verify_interval = Some(Duration::from_secs(60));
         options.listen = env::var("STORE_LISTEN").ok();
         options.tls = env::var_os("STORE_TLS").map(PathBuf::from).map(|folder| Tls {
