@@ -5,9 +5,10 @@
 
 import argparse
 import asyncio
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Annotated
+from typing import Annotated, BinaryIO
 
 import uvicorn
 from fastapi import FastAPI, Header, Query, Request
@@ -62,6 +63,14 @@ class Locks(raftcore.StateMachine, codec=MsgspecCodec(Hold, Lease)):
 
     def restore(self, snapshot: dict[str, Lease]) -> None:
         self.leases: Timers[Lease] = Timers(snapshot, lambda lease: lease.expires)
+
+    def freeze(self) -> Callable[[BinaryIO], object]:
+        """Let commands go on during a snapshot. A shallow copy will do: no Lease ever changes."""
+        copy = Locks()
+        copy.restore(self.save())
+        return copy.save_to
+
+    freeze_digest = freeze  # The same during a check.
 
 
 def service(host: aio.Host, group: aio.Group[Locks]) -> FastAPI:

@@ -217,6 +217,21 @@ def test_an_object_shared_by_codec_encoded_values_is_one_object_after_restore(ca
     assert not caplog.text
 
 
+@pytest.mark.parametrize("index", range(5))
+def test_a_plain_state_keeps_its_bytes_and_is_not_searched(monkeypatch, index):
+    shared, cycle = [1], []
+    cycle.append(cycle)
+    state = [{"a": shared, "b": (shared, {2**70, "é"})}, cycle, b"raw", None, [1.5] * 300][index]
+
+    class Plain(Jobs, codec=MsgspecCodec(Order)):
+        def save(self):
+            return state
+
+    monkeypatch.delattr("raftcore._host.typed.parts.parts")
+    Plain().save_to(file := io.BytesIO())
+    assert file.getvalue() == _encode_state(state, 1, Plain._raftcore_codec)[0]
+
+
 def test_a_custom_codec_that_duplicates_a_shared_object_logs_a_warning(caplog):
     class Wrapping(raft.Codec):
         encode, decode = CODEC.encode, CODEC.decode

@@ -54,6 +54,7 @@ def statements(module, random):
 # For each class, a function that makes a random command.
 COMMANDS = {
     "Accounts": payment,
+    "FreezingAccounts": payment,
     "Promotion": payment,
     "Overdrafts": payment,
     "Stock": payment,

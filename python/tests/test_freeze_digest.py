@@ -5,7 +5,9 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
+from copy import copy
 from dataclasses import dataclass
+from functools import partial
 
 import pytest
 from conftest import Jobs, free_addresses, watched
@@ -178,8 +180,6 @@ def generated(_):
 @pytest.mark.parametrize(
     ("kind", "message"),
     [
-        (freezing(Jobs, fail), "implement a `state_digest` that returns bytes"),
-        (freezing(raft.ReplicatedObject, fail), "implement a `state_digest` that returns bytes"),
         (freezing(Digested, awaited), "cannot be `async def`"),
         (freezing(Digested, generated), "contains `yield`"),
     ],
@@ -192,25 +192,102 @@ def test_method_that_cannot_work_is_ignored_with_a_warning(tmp_path, caplog, kin
     assert message in caplog.text and "on purpose" not in caplog.text
 
 
-def test_advised_state_digest_keeps_the_stored_snapshot_readable(tmp_path, caplog):
+class TypedJobs(Jobs, codec=MsgspecCodec(Job)):
+    def apply(self, command, at):
+        return super().apply(Job(command), at)
+
+
+class PlainReplicated(raft.ReplicatedObject):
+    def __init__(self):
+        self.jobs = []
+
+    def apply(self, command, at):
+        self.jobs.append(command)
+
+
+def save_to_of_copy(machine, kind=None):
+    copy = (kind or type(machine))()
+    copy.jobs = list(machine.jobs)
+    return copy.save_to
+
+
+@pytest.mark.parametrize("base", [Jobs, TypedJobs, PlainReplicated])
+def test_class_with_save_keeps_its_digest_while_commands_pass(tmp_path, caplog, base):
+    began, may_save = threading.Event(), threading.Event()
+
+    class Slow(base):
+        def save(self):
+            began.set()
+            assert may_save.wait(120)
+            return super().save()
+
+    machines = freezing(base, lambda self: save_to_of_copy(self, Slow))(), base()
+    with groups_of(tmp_path, *machines) as (group, _), ThreadPoolExecutor() as pool:
+        group.propose("a", timeout=120)
+        verification = pool.submit(group.verify, timeout=120)
+        assert began.wait(60)
+        group.propose("b", timeout=60)
+        may_save.set()
+        assert (verification.result().differing, verification.result().silent) == ((), ())
+    assert "freeze_digest" not in caplog.text
+
+
+NO_COPIES = {
+    "own save_to": lambda self: self.save_to,
+    "function": lambda self: partial(save_to_of_copy(self)),
+    "other method": lambda self: Jobs().restore_from,
+    "copy with save_to": lambda self: save_to_of_copy(self, Streamed),
+    "copy with state_digest": lambda self: save_to_of_copy(self, Digested),
+    "no function": lambda self: "a report",
+}
+
+
+@pytest.mark.parametrize("method", NO_COPIES.values(), ids=NO_COPIES)
+def test_class_with_save_ignores_another_result_and_warns_once(tmp_path, caplog, method):
+    with groups_of(tmp_path, freezing(Jobs, method)(), Jobs()) as (group, _):
+        for job in "ab":
+            group.propose(job, timeout=120)
+            found = group.verify(timeout=120)
+            assert (found.differing, found.silent) == ((), ())
+    assert caplog.text.count("freeze_digest is ignored") == 1
+    assert "return `copy.save_to`" in caplog.text
+
+
+def test_class_with_state_digest_still_hashes_the_bytes_of_a_copy(tmp_path):
+    """Members of 0.1.8 hash what the function writes, whatever it is."""
+
+    def as_function(self):
+        return partial(save_to_of_copy(self))
+
+    machines = freezing(Digested, save_to_of_copy)(), freezing(Digested, as_function)()
+    with groups_of(tmp_path, *machines) as (group, _):
+        group.propose("a", timeout=120)
+        found = group.verify(timeout=120)
+    assert (found.differing, found.silent) == ((), ())
+
+
+def test_advised_copy_keeps_the_stored_snapshot_readable(tmp_path, caplog):
     def start():
         return raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"})
 
+    class Advised(Jobs):
+        freeze = freeze_digest = save_to_of_copy
+
     with start() as host:
-        group = host.group(freezing(Jobs)())
+        group = host.group(Jobs())
         group.propose("a")
         group.snapshot()
         group.propose("b")
-    assert "implement a `state_digest`" in caplog.text and "save_to" not in caplog.text
-    caplog.clear()
-    for jobs in (["a", "b", "c"], ["a", "b", "c", "c"]):
+    jobs = ["a", "b"]
+    for kind in (Advised, Advised, Jobs):
         with start() as host:
-            group = host.group(freezing(Digested)())
+            group = host.group(kind())
             group.propose("c")
+            jobs.append("c")
             assert not group.verify(timeout=120).silent
             assert group.read(lambda it: it.jobs) == jobs
             group.snapshot()
-    assert "never called" not in caplog.text
+    assert "freeze" not in caplog.text
 
 
 @pytest.mark.parametrize(
@@ -262,6 +339,7 @@ MISTAKES = {
     "lazy digest": freezing(Digested, lambda self: lambda file: file.write(self.state_digest())),
     "other bytes": freezing(Digested, Streamed.freeze),
     "digest is not bytes": freezing(WithList, Streamed.freeze),
+    "copy that shares its list": freezing(Jobs, lambda self: copy(self).save_to),
     "function raises": freezing(Digested, lambda _: fail),
 }
 

@@ -8,14 +8,16 @@ For speed, `src/host/digest.rs` writes the same format for plain values without 
 from __future__ import annotations
 
 import hashlib
+from collections.abc import Callable
 from contextlib import suppress
 from enum import Enum
 from pathlib import PurePath
-from typing import Any
+from typing import Any, BinaryIO
+from weakref import WeakSet
 
 from .native import _check_digest_is_wanted, _plain_text
 from .saving import saved_state
-from .state_machine import StateMachine
+from .state_machine import StateMachine, log_warning, overrides
 from .typed.codec import Codec
 from .typed.parts import (
     _CONTAINERS,
@@ -30,6 +32,9 @@ _LONGEST_TEXT = 100
 # A nested native walk takes more of the thread's stack than Python's, so deeper ones are not begun.
 _MAX_NATIVE_WALKS = 8
 
+# The classes whose `freeze_digest` has already caused a warning.
+_reported: WeakSet[type] = WeakSet()
+
 
 def digest_of(machine: StateMachine) -> bytes | None:
     """Return the state digest for `Group.verify`, or None if the host should hash the output of
@@ -40,6 +45,33 @@ def digest_of(machine: StateMachine) -> bytes | None:
             return None
         value = saved_state(machine)
     return encoded(value, machine._raftcore_codec)
+
+
+def frozen_digest(machine: StateMachine) -> Callable[[BinaryIO], object] | None:
+    """Call `freeze_digest`. Return a function that writes the digest of its copy, or None."""
+    write = machine.freeze_digest()
+    if write is None or not _is_compared_by_save(machine):
+        return write
+    # No program can write the digest of what `save` returns, so it hands over a whole copy.
+    copy = getattr(write, "__self__", None)
+    if (
+        isinstance(copy, StateMachine)
+        and copy is not machine
+        and write == copy.save_to
+        and _is_compared_by_save(copy)
+    ):
+        return lambda file: file.write(encoded(saved_state(copy), copy._raftcore_codec))
+    if type(machine) not in _reported:
+        _reported.add(type(machine))
+        log_warning(
+            f"the result of {type(machine).__qualname__}.freeze_digest is ignored, so commands "
+            "wait for each digest: make a copy of the state machine, and return `copy.save_to`"
+        )
+    return None
+
+
+def _is_compared_by_save(machine: StateMachine) -> bool:
+    return type(machine).save_to is StateMachine.save_to and not overrides(machine, "state_digest")
 
 
 def encoded(value: object, codec: Codec | None) -> bytes:

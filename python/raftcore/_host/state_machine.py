@@ -99,8 +99,10 @@ class StateMachine:
         """Take a point-in-time copy of the state. The host writes the copy to a snapshot while it
         continues to apply commands.
 
-        Return a function that writes the copied state to a file, as `save_to` would. Return None if
-        the state cannot be copied cheaply.
+        Return a function that writes the copied state to a file, as `save_to` would. To keep the
+        format of `save`, make a copy of the state machine, and return its `save_to`. A shallow copy
+        is safe only if `apply` never changes a value in place. Return None if the state cannot be
+        copied cheaply.
         """
         return None
 
@@ -166,15 +168,15 @@ class StateMachine:
         digest from the copy, while the host continues to apply commands.
 
         Return a function that writes to a file the bytes that `state_digest` would return now, or
-        else those that `save_to` would write. So the class needs a `state_digest` that returns
-        `bytes`, unless it already has `save_to`. With neither, the host warns, and never calls this
-        method. Without `state_digest`, you can return `self.freeze()`. The host never does that by
-        itself. Return None to let commands wait for this digest.
+        else those that `save_to` would write. If the class has neither, return the `save_to` of a
+        copy of the state machine: the host then compares what that copy's `save` returns. Without
+        `state_digest`, you can thus return `self.freeze()`. The host never does that by itself.
+        Return None to let commands wait for this digest.
 
-        16 copies can be alive beside the snapshot's, so this method suits only copies that share
-        memory with the state. Writes to the file raise OSError once the digest is not needed any
-        more, as after `close`. No exception stops the member: one from this method counts as None,
-        and after one from the function the member reports no digest.
+        Each pending check holds a copy, up to 16 beside the snapshot's, so let the copies share
+        their values with the state. Writes to the file raise OSError once the digest is not needed
+        any more, as after `close`. No exception stops the member: one from this method counts as
+        None, and after one from the function the member reports no digest.
 
         A `sqlite.Database` takes its own copies, and does not use this method.
         """
@@ -269,12 +271,6 @@ def _check_freeze_digest(machine: StateMachine) -> None:
         raise TypeError("a Database takes its own copies")
     check_not_async("it", machine.freeze_digest)
     check_not_generator("it", machine.freeze_digest)
-    # The digest of what `save` returns has a private format, which no program can write.
-    if type(machine).save_to is StateMachine.save_to and not overrides(machine, "state_digest"):
-        raise TypeError(
-            "the class does not define the bytes that members compare: implement a `state_digest` "
-            "that returns bytes"
-        )
 
 
 def log_failure(error: BaseException, text: str = "the state machine failed") -> None:
@@ -325,6 +321,10 @@ def _encode_typed_state(machine: StateMachine, state: object, codec: Codec) -> b
 
     from .typed.parts import copied_part  # noqa: PLC0415
 
+    # A state of plain values has the same bytes without the codec, and needs no slow search for
+    # shared objects. Format 2 keeps shared containers, as a codec always does.
+    with suppress(TypeError, ValueError):
+        return _encode_state(state, format_version=2)[0]
     if (copied := copied_part(state, is_kept_within=codec._checks_itself())) is not None:
         if codec._checks_itself():
             with suppress(TypeError):

@@ -242,11 +242,15 @@ impl Machine {
         Ok(!has_failed)
     }
 
-    /// Calls `method`, which copies the state. See [`write_from`] for `writer`.
-    fn frozen(&self, method: &str, writer: &'static str) -> Option<Frozen> {
+    /// Runs `freeze` on the state machine, which copies the state. See [`write_from`] for `writer`.
+    fn frozen(
+        &self,
+        writer: &'static str,
+        freeze: impl for<'py> FnOnce(&Bound<'py, PyAny>) -> PyResult<Bound<'py, PyAny>>,
+    ) -> Option<Frozen> {
         let version = self.shared.format_version();
-        let frozen = attached(version, |py| match self.object.call_method0(py, method) {
-            Ok(frozen) => Ok((!frozen.is_none(py)).then(|| ForkSafe::new(frozen))),
+        let frozen = attached(version, |py| match freeze(self.object.bind(py)) {
+            Ok(frozen) => Ok((!frozen.is_none()).then(|| ForkSafe::new(frozen.unbind()))),
             // An exception is only logged. The member keeps running, and does without a copy.
             Err(error) => {
                 report(py, self.group, &error);
@@ -411,7 +415,7 @@ impl StateMachine for Machine {
     }
 
     fn freeze(&self) -> Option<Frozen> {
-        self.frozen("freeze", "write_snapshot")
+        self.frozen("write_snapshot", |object| object.call_method0("freeze"))
     }
 
     fn persist(&mut self, mark: &[u8]) -> io::Result<bool> {
@@ -479,7 +483,7 @@ impl StateMachine for Machine {
 
     fn freeze_digest(&self) -> Option<Frozen> {
         if !self.is_sqlite {
-            return self.has_freeze_digest.then(|| self.frozen("freeze_digest", "write_digest"))?;
+            return self.has_freeze_digest.then(|| self.frozen("write_digest", frozen_digest))?;
         }
         // After an exception, the host calls `state_digest`, which reports a lasting cause.
         let frozen = call_back(|py| {
@@ -531,6 +535,10 @@ fn write_from(
             written.map(drop).map_err(|error| io::Error::other(report(py, group, &error)))
         })
     })
+}
+
+fn frozen_digest<'py>(object: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyAny>> {
+    object.py().import("raftcore._host.digest")?.call_method1("frozen_digest", (object,))
 }
 
 /// Calls a function of `raftcore/_host/state_machine.py`.

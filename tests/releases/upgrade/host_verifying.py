@@ -1,5 +1,5 @@
 """Checks that healthy members are never accused, also beside those of a release. Their groups have
-an SQLite database, plain values, and a frozen digest that releases before 0.1.8 ignore.
+an SQLite database, plain values, and frozen digests, which releases before 0.1.8 ignore.
 
 usage: host_verifying.py FOLDER_OF_THE_RELEASED_PACKAGE
 
@@ -9,11 +9,13 @@ must find nobody differing and nobody silent. No member may ever warn of a diffe
 """
 
 import json
+import re
 import sys
 import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from itertools import count
 from pathlib import Path
 from typing import Any, BinaryIO
@@ -57,6 +59,38 @@ class Records(raftcore.StateMachine):
 
     def restore(self, records: dict[int, object]) -> None:
         self.records = records
+
+
+class Copied(Records):
+    """0.1.8 does not call this `freeze_digest`, and hashes what `save` returns."""
+
+    def freeze_digest(self) -> Callable[[BinaryIO], object]:
+        copy = Records()
+        copy.restore(dict(self.records))
+        return copy.save_to
+
+
+class Uncopied(Records):
+    def freeze_digest(self) -> Callable[[BinaryIO], object]:
+        return self.save_to
+
+
+class Wrapped(Copied):
+    def freeze_digest(self) -> Callable[[BinaryIO], object]:
+        return partial(super().freeze_digest())
+
+
+class Streamed(Copied):
+    """The copy's bytes are this class's digest in every release."""
+
+    def apply(self, text: str, at: raftcore.At) -> None:
+        self.records[at.index % 50] = text
+
+    def save_to(self, file: BinaryIO) -> None:
+        super().save_to(file)
+
+    def restore_from(self, file: BinaryIO) -> None:
+        super().restore_from(file)
 
 
 class Latest(raftcore.StateMachine):
@@ -104,7 +138,7 @@ def serve(id: int, addresses: list[str]) -> None:
             **options,  # type: ignore[arg-type]
         ) as host,
     ):
-        machines = (notes, Records(), Latest())
+        machines = (notes, Records(), Latest(), Copied(), Uncopied(), Wrapped(), Streamed())
         groups = [host.group(machine, id=number) for number, machine in enumerate(machines, 1)]
         threading.Thread(target=write, args=(groups,), daemon=True).start()
         for line in sys.stdin:
@@ -168,7 +202,9 @@ def main(released: str) -> None:
         cluster[4].ask("remove 1")
         cluster.stop(1)
         group.check("removing 1")
-        if "states differ" in (log := cluster.log()) or "digest" in log:
+        # Each release warns of a `freeze_digest` that it cannot use.
+        unused = r".*(Copied\.\w+ is never called|(Uncopied|Wrapped)\.freeze_digest is).*\n"
+        if "states differ" in (log := re.sub(unused, "", cluster.log())) or "digest" in log:
             sys.exit(f"a healthy member has warned:\n{log}")
 
 
