@@ -4,6 +4,8 @@
 import re
 import sqlite3
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any
 
 import raftcore
@@ -23,6 +25,8 @@ class Statements(Database):
         "(no such|unknown) (function|collation|module|tokenizer)|arguments to function|user-defined"
         "|(tokenizer|vtable) constructor|unrecognized option|no query solution|named parameter"
     )
+    # After these errors of a read, another attempt or another member can succeed.
+    retryable = re.compile("IOERR|FULL|CANTOPEN|CORRUPT|NOTADB|BUSY|LOCKED|PROTOCOL|INTERRUPT")
 
     def apply(self, command: Command, at: raftcore.At) -> list[list[Any]]:
         try:
@@ -34,21 +38,29 @@ class Statements(Database):
             raise raftcore.Rejected(str(error)) from error
 
     def check(self, command: Command) -> None:
-        for statement in command:
-            try:
-                sql, parameters = statement
+        with self._blaming_the_caller():
+            for sql, parameters in command:
                 self.db.execute(f"EXPLAIN {sql}", parameters).fetchall()
-            except Exception as error:
-                if self.may_differ.search(str(error)):
-                    raise
 
     def select(self, sql: str, parameters: Any = ()) -> list[Any]:
         end = time.monotonic() + 0.2
         self.db.set_progress_handler(lambda: time.monotonic() > end, 10_000)
         try:
-            return self.db.execute(sql, parameters).fetchall()
+            with self._blaming_the_caller():
+                return self.db.execute(sql, parameters).fetchall()
         finally:
             self.db.set_progress_handler(None, 0)
+
+    @contextmanager
+    def _blaming_the_caller(self) -> Iterator[None]:
+        try:
+            yield
+        except (sqlite3.Error, TypeError, ValueError, OverflowError) as error:
+            name = getattr(error, "sqlite_errorname", "")
+            # Without a transaction, this member needs a restart.
+            if self.retryable.search(name) or not self.db.in_transaction:
+                raise
+            raise raftcore.UsageError(str(error)) from error
 
 
 def run(

@@ -20,7 +20,7 @@ from raftcore import NotAccepted, OutcomeUnknown, Rejected, StoppedError, UsageE
 from raftcore._host.sharing import calls, sockets, wire
 
 PROPOSE, ONCE, READ = ("propose", 1), ("propose_once", "id", 1), ("read", "count")
-WAIT, STATUS = ("wait_for_newer", 0), ("status",)
+WAIT, STATUS, UPGRADE = ("wait_for_newer", 0), ("status",), ("upgrade",)
 LARGE = ("propose", bytes(4 << 20))
 REUSED = UsageError()
 REUSED.is_request_id_reused = True
@@ -111,6 +111,12 @@ def awaited(path, name, *arguments, timeout=120):
         (WAIT, ["dies", "dies for good"], NotAccepted),
         (WAIT, ["is old"], UsageError),
         (STATUS, ["hangs"], NotAccepted),
+        (UPGRADE, ["dies unready", "answers"], 7),
+        (UPGRADE, ["dies"], OutcomeUnknown),
+        (UPGRADE, ["hangs"], OutcomeUnknown),
+        (UPGRADE, [NotAccepted()], NotAccepted),
+        (UPGRADE, ["is old"], UsageError),
+        (UPGRADE, [raft.DecodeError("no such call")], UsageError),
     ],
 )
 def test_outcome_is_true_for_all_attempts(owners, socket_path, run, call, steps, outcome):

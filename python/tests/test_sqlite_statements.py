@@ -1,6 +1,7 @@
 """The guide's commands that are lists of statements: which errors reject, and which stop."""
 
 import sqlite3
+import time
 
 import pytest
 from sqlite_support import copy_as_after_a_crash, query, started
@@ -10,6 +11,11 @@ import raftcore as raft
 from raftcore.testing import Simulation, SimulationFailure
 
 TEA = ("INSERT INTO stock VALUES (?, ?)", ["tea", 1])
+FAIL_ONLY_WHEN_RUN = [
+    ("SELECT sqlite_version()", []),
+    ("SELECT json_extract('{}', ?)", ["no such function"]),
+    TEA,
+]
 
 
 @pytest.fixture
@@ -35,17 +41,15 @@ def kind(guide):
         ("INSERT INTO stock VALUES (1)", []),
         ("CREATE TABLE stock (n)", []),
         ("COMMIT", []),
-        ("SELECT sqlite_version()", []),
         ("SELECT ?", "tea"),
         ("SELECT ?", 5),
         ("SELECT ?", [[]]),
         ("SELECT ?", [2**64]),
         ("SELECT :item", {"name": "tea"}),
-        ("SELECT json_extract('{}', ?)", ["no such function"]),
         ("SELECT 1",),
         "SELECT 1",
         (None, []),
-        TEA,
+        *FAIL_ONLY_WHEN_RUN,
     ],
     ids=str,
 )
@@ -53,7 +57,7 @@ def test_a_mistake_rejects_the_whole_command(guide, kind, tmp_path, mistake):
     with started(tmp_path, kind) as group:
         with pytest.raises(raft.Rejected):
             group.propose([TEA, mistake])
-        with pytest.raises(raft.Rejected):
+        with pytest.raises(raft.Rejected if mistake in FAIL_ONLY_WHEN_RUN else raft.UsageError):
             guide.run(group, [TEA, mistake])
         assert query(group, "SELECT * FROM stock") == []
         assert group.propose([TEA, ("SELECT count FROM stock", [])]) == [[], [(1,)]]
@@ -85,8 +89,8 @@ def test_what_another_member_may_have_stops_this_one(kind, tmp_path, statement, 
 )
 def test_run_raises_instead_of_stopping_the_member(guide, kind, tmp_path, statement):
     with started(tmp_path, kind) as group:
-        with pytest.raises(sqlite3.OperationalError, match=kind.may_differ):
-            guide.run(group, [TEA, ("a typo", []), (statement, [])])
+        with pytest.raises(raft.UsageError, match=kind.may_differ):
+            guide.run(group, [TEA, (statement, [])])
         assert group.index() == 0
         assert guide.run(group, [TEA, ("SELECT * FROM stock", [])]) == [[], [("tea", 1)]]
 
@@ -95,10 +99,25 @@ def test_run_raises_instead_of_stopping_the_member(guide, kind, tmp_path, statem
     "statements",
     [
         ["CREATE TABLE other (n)", "INSERT INTO other VALUES (now())"],
-        ["CREATE VIRTUAL TABLE other USING mine"],
-        ["INSERT OR ROLLBACK INTO stock VALUES ('rice', 2)"],
+        ["INSERT INTO stock (item, of_next_migration) VALUES ('rice', now())"],
         ["EXPLAIN SELECT now()"],
         ["; SELECT now()"],
+        ["SAVEPOINT mine", "RELEASE mine"],
+    ],
+    ids=str,
+)
+def test_run_refuses_what_it_cannot_check(guide, kind, tmp_path, statements):
+    with started(tmp_path, kind) as group:
+        with pytest.raises(raft.UsageError):
+            guide.run(group, [(it, []) for it in statements])
+        assert group.index() == 0
+
+
+@pytest.mark.parametrize(
+    "statements",
+    [
+        ["CREATE VIRTUAL TABLE other USING mine"],
+        ["INSERT OR ROLLBACK INTO stock VALUES ('rice', 2)"],
     ],
     ids=str,
 )
@@ -147,8 +166,91 @@ def test_a_worker_can_check_by_name(kind, tmp_path, socket_path):
         raft.connect(socket_path, timeout=120) as worker,
     ):
         worker.read("check", [TEA])
-        with pytest.raises(RuntimeError, match="no such function"):
+        with pytest.raises(raft.UsageError, match="no such function"):
             worker.read("check", [("SELECT now()", [])])
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        ("SELECT * FROM words WHERE words MATCH ?", ["dog's"]),
+        ("SELECT ?", [2**64]),
+        ("SELECT ?", ["a\0b", 2]),
+        ("DELETE FROM words",),
+        (None,),
+    ],
+    ids=str,
+)
+def test_a_worker_does_not_retry_a_wrong_query(kind, tmp_path, socket_path, arguments):
+    class Searching(kind):
+        migrations = ("CREATE VIRTUAL TABLE words USING fts5 (text)",)
+
+    with (
+        started(tmp_path, Searching) as group,
+        raft.share(group, socket_path),
+        raft.connect(socket_path, timeout=120) as worker,
+        pytest.raises(raft.UsageError),
+    ):
+        worker.read("select", *arguments)
+
+
+@pytest.mark.parametrize("name", ["IOERR_READ", "FULL", "CANTOPEN", "CORRUPT", "BUSY", "LOCKED"])
+def test_an_error_of_this_machine_in_a_read_stays_retryable(kind, tmp_path, name):
+    def fail(cursor, row):
+        error = sqlite3.OperationalError("on purpose")
+        error.sqlite_errorname = f"SQLITE_{name}"
+        raise error
+
+    with started(tmp_path, kind) as group:
+        group.read(lambda it: setattr(it.db, "row_factory", fail))
+        for read in (lambda it: it.select("SELECT 1"), lambda it: it.check([TEA])):
+            with pytest.raises(sqlite3.OperationalError, match="on purpose"):
+                group.read(read)
+
+
+def test_a_member_that_needs_a_restart_blames_no_statement(guide, kind, tmp_path):
+    def allocate():
+        raise MemoryError
+
+    with started(tmp_path, kind) as group:
+        guide.add(group, "tea", 1)
+        group.read(lambda it: it.db.create_function("allocate", 0, allocate))
+        with pytest.raises(MemoryError):
+            group.read(lambda it: it.select("SELECT allocate() FROM stock"))
+        with pytest.raises(sqlite3.DatabaseError, match="restart this member"):
+            guide.add(group, "tea", 1)
+
+
+def test_a_first_statement_checks_the_deadline(guide, kind, tmp_path):
+    script = (ROOT / "docs/snippets/sqlite_deadline.sql").read_text()
+
+    class WithDeadline(kind):
+        migrations = (*kind.migrations, script)
+
+        def apply(self, command, at):
+            self.time = at.time
+            return super().apply(command, at)
+
+    def is_accepted(deadline):
+        insert = ("INSERT INTO stock VALUES (random(), 1)", [])
+        try:
+            guide.run(group, [("INSERT INTO deadline VALUES (?)", [deadline]), insert])
+        except raft.Rejected as error:
+            assert error.reason == "the deadline has passed, or is too far ahead"
+            return False
+        return True
+
+    with started(tmp_path, WithDeadline) as group:
+        group.upgrade()
+        accepted = 0
+        for lifetime in (-1, 0, 1, 2, 30, 299, 300, 301, 302, 9999):
+            deadline = int(time.time()) + lifetime
+            accepted += (is_in_time := is_accepted(deadline))
+            now = group.read(lambda it: it.time)
+            # SQLite rounds the time to milliseconds.
+            assert is_in_time in {deadline - 300 <= now + it < deadline for it in (0, 0.001)}
+        assert not any(map(is_accepted, (None, "soon", 2**63 - 1, -(2**63))))
+        assert query(group, "SELECT count(*) FROM stock") == [(accepted,)] != [(0,)]
 
 
 def test_only_a_constraint_or_a_trigger_is_a_condition(guide, kind, tmp_path):
@@ -180,12 +282,12 @@ def test_the_released_programs_log_is_replayed_alike(guide, kind, tmp_path, capl
 def test_a_repetition_with_corrected_statements_is_refused(guide, kind, tmp_path):
     with started(tmp_path, kind) as group:
         with pytest.raises(raft.Rejected):
-            guide.run(group, [("INSRT", [])], "first")
+            guide.run(group, [TEA, TEA], "first")
         with pytest.raises(raft.UsageError) as caught:
             guide.run(group, [TEA], "first")
         assert caught.value.is_request_id_reused
         with pytest.raises(raft.Rejected):
-            group.propose_once("first", [("INSRT", [])])
+            group.propose_once("first", [TEA, TEA])
         assert guide.run(group, [TEA], "second") == guide.run(group, [TEA], "second") == [[]]
 
 

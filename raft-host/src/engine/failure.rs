@@ -164,8 +164,8 @@ impl fmt::Display for Failure {
             ),
             Self::InCommand { command, cause, .. } => {
                 let reason = cause.to_string();
-                // These words come from python/raftcore/_host/sqlite/damage.py, with their cure.
-                if reason.contains("is damaged. Do not skip a command") {
+                // These words come from python/raftcore/_host/sqlite, with their cure.
+                if reason.contains(". Do not skip a command: ") {
                     return write!(f, "command {command} cannot be applied: {reason}");
                 }
                 let cure = cure_if_undecodable(*command, &reason)

@@ -1,6 +1,6 @@
 """Checks that today's workers and owners work with those of a release, as during a reload.
 
-usage: host_sharing.py FOLDER_OF_THE_RELEASED_PACKAGE
+usage: host_sharing.py RELEASE FOLDER_OF_THE_RELEASED_PACKAGE
 """
 
 import sys
@@ -51,6 +51,7 @@ def work() -> None:
 
 
 class Reload(ClusterTest):
+    release: str
     released: str
 
     def start(self, name: str, *arguments: str, is_released: bool) -> None:
@@ -77,6 +78,10 @@ class Reload(ClusterTest):
     def test_new_call_to_an_old_owner_says_why_even_without_a_quorum(self) -> None:
         self.start("owner", "--owner", *free_addresses([1, 2]).values(), is_released=True)
         self.start("new", "--worker", is_released=False)
+        expected = "^UsageError.*0.1.8 or earlier, which does not share `upgrade`: restart"
+        self.assertRegex(self.cluster["new"].ask("upgrade()"), expected)
+        if self.release != "0.1.6":
+            return
         calls = (
             "index()",
             "wait_for_newer(0)",
@@ -96,8 +101,8 @@ if __name__ == "__main__":
             own(addresses)
         case ["--worker"]:
             work()
-        case [released]:
-            Reload.released = released
+        case [release, released]:
+            Reload.release, Reload.released = release, released
             unittest.main(argv=sys.argv[:1])
         case _:
             sys.exit(__doc__)

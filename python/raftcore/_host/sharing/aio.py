@@ -17,6 +17,7 @@ from ..typed.codec import Codec
 from . import wire
 from .calls import Call, Client, Wait
 from .local_calls import LocalCall, checked_index, read_call
+from .upgrade_call import UpgradeCall
 
 # Each call in progress takes a thread and a file descriptor of the owner.
 MAX_CALLS = 32
@@ -81,6 +82,11 @@ class Connection:
     async def metrics(self, *, timeout: float | None = None) -> str:
         """Return the owner's `Host.metrics`. Raises UsageError unless `share` was given `host`."""
         return str(await self._run(LocalCall(self._client, "metrics", timeout)))
+
+    async def upgrade(self, *, timeout: float | None = None) -> int:
+        """Call `Group.upgrade` in the owner. It runs the owner's migrations, so check the returned
+        version."""
+        return int(await self._run(UpgradeCall(self._client, timeout)))
 
     async def close(self) -> None:
         """Close the connection in this process. Later calls raise ClosedError."""

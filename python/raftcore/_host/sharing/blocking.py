@@ -14,6 +14,7 @@ from ..typed.codec import Codec
 from . import sockets, wire
 from .calls import Call, Client
 from .local_calls import LocalCall, checked_index, read_call
+from .upgrade_call import UpgradeCall
 
 
 def connect(
@@ -83,6 +84,15 @@ class Connection:
     def metrics(self, *, timeout: float | None = None) -> str:
         """Return the owner's `Host.metrics`. Raises UsageError unless `share` was given `host`."""
         return str(_run(LocalCall(self._client, "metrics", timeout)))
+
+    def upgrade(self, *, timeout: float | None = None) -> int:
+        """Call `Group.upgrade` in the owner, with the trial of an SQLite database's migrations.
+
+        It runs the owner's migrations, so check the returned version. A failed trial arrives as a
+        RuntimeError. If the call was sent and the owner has not answered in time, it raises
+        OutcomeUnknown, and may be repeated. An owner before 0.1.9 causes a UsageError.
+        """
+        return int(_run(UpgradeCall(self._client, timeout)))
 
     def close(self) -> None:
         """Close the connection in this process. Later calls raise ClosedError."""

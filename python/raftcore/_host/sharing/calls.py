@@ -113,7 +113,7 @@ class Call:
                     elif not (isinstance(error, NotAccepted) and self.name == "wait_for_newer"):
                         raise self._true_error(error)
             now = time.monotonic()
-            if now >= self.deadline or (self._in_doubt and self.name == "propose"):
+            if now >= self.deadline or (self._in_doubt and self.name in ("propose", "upgrade")):
                 raise self._true_error(error)
             yield Wait(max(0, min(self.deadline, next_attempt) - now))
 

@@ -28,6 +28,9 @@ class Requests:
 
     def _run(self, request: tuple[Any, ...], link: socket.socket) -> tuple[Any, bytes]:
         call, key, data, timeout, *index = request
+        if call == "upgrade":
+            link.send(b"", sockets.NO_SIGNAL)  # This raises if the client has hung up.
+            return None, wire.encode_value(self._group.upgrade(timeout=timeout), None)
         if index and call != "read":
             return None, wire.encode_value(self._observe(call, index[0], timeout), None)
         deadline = time.monotonic() + timeout

@@ -10,6 +10,7 @@ from typing import Any
 
 from ..._errors import Rejected
 from ..native import At, _is_in_callback
+from ..state_machine import log_warning
 from . import damage, errors, files, rules
 from .cursors import CursorOwner
 from .functions import FAILED, INVALID_TEXT, Functions
@@ -27,11 +28,18 @@ _ALTERATIONS = (
     sqlite3.SQLITE_DROP_VIEW,
     sqlite3.SQLITE_DROP_VTABLE,
 )
+_VIRTUAL_TABLE_CHANGES = (sqlite3.SQLITE_CREATE_VTABLE, sqlite3.SQLITE_DROP_VTABLE)
 _WRITES = (sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_DELETE)
 _STATISTICS = ("sqlite_stat1", "sqlite_stat4")
 _SECOND_WRITER = (
     "another connection has written to the SQLite file, checkpointed it or locked it: end that "
     "program, and restart this member, which then rebuilds the file"
+)
+# The host omits its own advice if it finds the words "Do not skip a command".
+_ENDED_BY_READ = (
+    "after this error of a read, SQLite has rolled back the uncommitted commands. Do not skip a "
+    'command: restart this member, which applies them again. See "Reads that need space" in the '
+    "guide (docs/src/host-sqlite-operating.md)"
 )
 
 
@@ -53,6 +61,10 @@ class GuardedConnection(CursorOwner):
         self._has_changes = False
         # How often the authorizer was asked about an ALTER or a DROP.
         self._alterations = 0
+        # The names of the virtual tables that a trial has created or dropped.
+        self._tried_virtual_tables: set[str] = set()
+        # The error's text for each statement and command while no transaction is open.
+        self._no_transaction = rules.NO_TRANSACTION
         # Whether the query planner's statistics in memory may differ from the stored ones.
         self._has_new_statistics = False
         self._functions = Functions()
@@ -94,6 +106,7 @@ class GuardedConnection(CursorOwner):
         # A virtual table runs statements of its own, and may hide why they have failed.
         is_program = self._refusal or (self._functions.failure or "").startswith(FAILED)
         self._note(error)
+        self._note_end_by_read(error)
         self._explain(error)
         if is_prepared and not is_program:
             errors.tag_if_bad_value(error, statement)
@@ -104,6 +117,14 @@ class GuardedConnection(CursorOwner):
         # An error is judged only once, because the program may reset the sequence afterwards.
         if not vars(error).setdefault("_raftcore_is_overflow", self._is_overflow(error)):
             self._failure = self._failure or error
+
+    def _note_end_by_read(self, error: BaseException) -> None:
+        """SQLite rolls back after an error of the disk or the memory, even in a SELECT."""
+        is_read = self._functions.position is None and self._data_version is not None
+        if is_read and errors.is_fault_of_machine(error) and not self.in_transaction:
+            self._no_transaction = f"{str(error) or 'out of memory'}: {_ENDED_BY_READ}"
+            error.args = (self._no_transaction,)
+            log_warning(f"{self._path}: {error}")
 
     def _is_overflow(self, error: BaseException) -> bool:
         """Whether an exhausted AUTOINCREMENT explains the error. SQLite calls that a full disk."""
@@ -193,6 +214,7 @@ class GuardedConnection(CursorOwner):
             raise self._failure
         self._run("PRAGMA query_only = ON")
         self._data_version, self._has_changes, self._failure = version, False, None
+        self._no_transaction = rules.NO_TRANSACTION
 
     def _commit(self, mark: bytes | None, *, has_foreign_keys: bool = True) -> None:
         """Commit, and open the next transaction. Without a mark, a restart discards the file."""
@@ -274,7 +296,7 @@ class GuardedConnection(CursorOwner):
             reason = str(self._failure) or "out of memory"
             raise RuntimeError(f"SQLite failed: {reason}") from self._failure
         if not self.in_transaction:
-            raise RuntimeError(rules.NO_TRANSACTION)
+            raise RuntimeError(self._no_transaction)
         self._run(*statements)
 
     def _check_schema(self) -> None:
@@ -300,6 +322,8 @@ class GuardedConnection(CursorOwner):
             return sqlite3.SQLITE_OK
         self._has_new_schema |= action in _DEFINITIONS
         self._alterations += action in _ALTERATIONS
+        if self._functions.is_trial and first and action in _VIRTUAL_TABLE_CHANGES:
+            self._tried_virtual_tables.add(first)
         if action == sqlite3.SQLITE_ANALYZE or (action in _WRITES and first in _STATISTICS):
             # A read can prepare such a statement, as with EXPLAIN, but cannot run it.
             self._has_new_statistics |= self._functions.position is not None
@@ -317,7 +341,7 @@ class GuardedConnection(CursorOwner):
             needs_foreign_keys = self._has_second_rules and isinstance(position, At)
             return rules.refusal_of_pragma(first, second, needs_foreign_keys=needs_foreign_keys)
         if not self.in_transaction:
-            return rules.NO_TRANSACTION
+            return self._no_transaction
         is_changing = position is not None
         if action == sqlite3.SQLITE_FUNCTION and is_changing:
             return rules.refusal_of_function(second, has_second_rules=self._has_second_rules)

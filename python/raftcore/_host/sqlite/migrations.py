@@ -9,7 +9,7 @@ from contextlib import closing
 
 from ..._errors import Rejected
 from ..state_machine import log_warning
-from . import errors, rules
+from . import errors, full_text, rules
 from .connection import GuardedConnection, Observer
 
 # The row of `raft_migrations` with this number says that the second rules are in force.
@@ -102,6 +102,7 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
         return
     had_second_rules = db._has_second_rules
     db._in_transaction()  # The observer must start while this member has the write lock.
+    earlier_indexes = full_text.indexes(db).keys()
     observer = Observer(db._path)
     db._functions.is_trial = True
     try:
@@ -109,6 +110,7 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
         db._begin(has_foreign_keys=False)
         for number in range(done + 1, len(scripts) + 1):
             _try(db, number, scripts[number - 1])
+        _check_new_indexes(db, earlier_indexes - db._tried_virtual_tables)
     except sqlite3.Error:
         if db._functions.untried is None:
             raise
@@ -118,6 +120,7 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
         )
     finally:
         db._functions.is_trial, db._functions.untried = False, None
+        db._tried_virtual_tables.clear()
         with closing(observer):
             db._abandon()
             db._use_rules(are_second=had_second_rules)
@@ -134,6 +137,22 @@ def _try(db: GuardedConnection, number: int, script: str) -> None:
     except sqlite3.Error as error:
         error.args = (f"{failed}: {error}",)
         raise
+
+
+def _check_new_indexes(db: GuardedConnection, older: set[str]) -> None:
+    """Refuse an unfilled full-text index. Deleting one of its rows can stop every member."""
+    if not db._tried_virtual_tables:
+        return
+    db._flush()
+    for name, version in full_text.indexes(db).items():
+        if name not in older and full_text.is_unfilled(db, name, version):
+            index = full_text.quoted(name)
+            raise sqlite3.IntegrityError(
+                f"the migrations leave the new full-text index {index} empty, although its content "
+                "table has rows, so the upgrade was not proposed: append the migration `INSERT "
+                f"INTO {index} ({index}) VALUES ('rebuild')`. If the index is empty on purpose, "
+                "run `raftcore upgrade`, which makes no trial"
+            )
 
 
 def _execute(db: GuardedConnection, number: int, script: str) -> None:

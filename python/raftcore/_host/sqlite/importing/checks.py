@@ -10,6 +10,7 @@ from contextlib import contextmanager
 from ...._errors import Rejected
 from .. import errors, rules
 from ..connection import GuardedConnection
+from ..full_text import DEFINITION, quoted
 
 # The program's own tables, indexes, views and triggers. Each kind comes after those that it needs.
 OBJECTS = """
@@ -18,7 +19,6 @@ OBJECTS = """
     ORDER BY type != 'table', type = 'trigger', name
 """
 _VIRTUAL = "CREATE VIRTUAL TABLE"
-_FULL_TEXT = re.compile(rf"{_VIRTUAL}.*?\bUSING\W+fts([345])\b", re.IGNORECASE | re.DOTALL)
 _CONTENTLESS = re.compile(r"""\bcontent\s*=['"`\[\]\s]*[,)]""", re.IGNORECASE)
 _ADDED_BY_SUBCLASS = re.compile("(no such|unknown) (function|collation|module|tokenizer)")
 
@@ -86,11 +86,11 @@ def check_triggers(db: GuardedConnection) -> None:
 
 def _prepare_writes(db: GuardedConnection, table: str) -> None:
     columns = texts(db, "SELECT name FROM pragma_table_info(?)", table)
-    changes = ", ".join(f"{_quoted(column)} = NULL" for (column,) in columns)
+    changes = ", ".join(f"{quoted(column)} = NULL" for (column,) in columns)
     for write in (
-        f"INSERT INTO {_quoted(table)} DEFAULT VALUES",
-        f"UPDATE {_quoted(table)} SET {changes}",
-        f"DELETE FROM {_quoted(table)}",
+        f"INSERT INTO {quoted(table)} DEFAULT VALUES",
+        f"UPDATE {quoted(table)} SET {changes}",
+        f"DELETE FROM {quoted(table)}",
     ):
         try:
             db.execute(f"EXPLAIN {write}").close()
@@ -116,13 +116,13 @@ def check_full_text(db: GuardedConnection, *, is_export: bool) -> None:
     """Refuse an index that differs from its content, because changing a row can then fail."""
     with db._change(1):
         for _, name, sql in texts(db, OBJECTS):
-            found = _FULL_TEXT.match(sql)
+            found = DEFINITION.match(sql)
             # FTS4 cannot check an index whose content is not stored anywhere.
             if found and (found[1] == "5" or not _CONTENTLESS.search(sql)):
                 # A group has already run on an export's index, which may omit rows on purpose.
                 with_rank = found[1] == "5" and not is_export
                 with blaming(f"its full-text index {name}"):
-                    _check_full_text_index(db, _quoted(name), with_rank=with_rank)
+                    _check_full_text_index(db, quoted(name), with_rank=with_rank)
 
 
 def _check_full_text_index(db: GuardedConnection, table: str, *, with_rank: bool) -> None:
@@ -140,7 +140,3 @@ def _check_full_text_index(db: GuardedConnection, table: str, *, with_rank: bool
             "rows on purpose, delete those from it again in a second migration. If it is "
             "contentless, create and fill it again instead"
         ) from error
-
-
-def _quoted(name: str) -> str:
-    return '"{}"'.format(name.replace('"', '""'))
