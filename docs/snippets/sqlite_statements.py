@@ -38,9 +38,11 @@ class Statements(Database):
             raise raftcore.Rejected(str(error)) from error
 
     def check(self, command: Command) -> None:
+        if not self.db.in_transaction:
+            return  # A failed read has ended it. The command stops this member, for a restart.
         with self._blaming_the_caller():
             for sql, parameters in command:
-                self.db.execute(f"EXPLAIN {sql}", parameters).fetchall()
+                self.db.execute(f"EXPLAIN {sql}", parameters).close()
 
     def select(self, sql: str, parameters: Any = ()) -> list[Any]:
         end = time.monotonic() + 0.2
@@ -57,7 +59,6 @@ class Statements(Database):
             yield
         except (sqlite3.Error, TypeError, ValueError, OverflowError) as error:
             name = getattr(error, "sqlite_errorname", "")
-            # Without a transaction, this member needs a restart.
             if self.retryable.search(name) or not self.db.in_transaction:
                 raise
             raise raftcore.UsageError(str(error)) from error

@@ -244,12 +244,14 @@ NO_COPIES = {
 
 @pytest.mark.parametrize("method", NO_COPIES.values(), ids=NO_COPIES)
 def test_class_with_save_ignores_another_result_and_warns_once(tmp_path, caplog, method):
-    with groups_of(tmp_path, freezing(Jobs, method)(), Jobs()) as (group, _):
+    calls = []
+    kind = freezing(Jobs, lambda self: calls.append(self) or method(self))
+    with groups_of(tmp_path, kind(), Jobs()) as (group, _):
         for job in "ab":
             group.propose(job, timeout=120)
             found = group.verify(timeout=120)
             assert (found.differing, found.silent) == ((), ())
-    assert caplog.text.count("freeze_digest is ignored") == 1
+    assert caplog.text.count("freeze_digest is ignored") == len(calls) == 1
     assert "return `copy.save_to`" in caplog.text
 
 

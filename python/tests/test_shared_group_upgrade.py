@@ -1,6 +1,7 @@
 """`upgrade` on the connections of `connect` and `aio.connect`."""
 
 import threading
+from contextlib import suppress
 
 import pytest
 from sqlite_support import Trio, query, sql, started, with_scripts
@@ -37,10 +38,9 @@ def test_the_owners_program_decides_the_version(tmp_path, socket_path, call):
 
 
 def test_a_trial_that_outlasts_the_timeout_has_an_unknown_outcome(tmp_path, socket_path, call):
-    began, may_end = threading.Event(), threading.Event()
+    may_end = threading.Event()
 
     def slow():
-        began.set()
         return may_end.wait(120)
 
     class Slow(with_scripts(TABLE, "UPDATE t SET n = slow()")):
@@ -52,8 +52,10 @@ def test_a_trial_that_outlasts_the_timeout_has_an_unknown_outcome(tmp_path, sock
         group.propose(ROW)
         try:
             with pytest.raises(raft.OutcomeUnknown, match="the upgrade was sent"):
-                call(socket_path, "upgrade", timeout=2)
-            assert began.is_set()
+                for _ in range(60):
+                    # The owner refuses the call if the commit before the trial takes too long.
+                    with suppress(raft.NotAccepted):
+                        call(socket_path, "upgrade", timeout=1)
         finally:
             may_end.set()
         assert call(socket_path, "upgrade") == 2

@@ -22,6 +22,8 @@ FILLED = f"{NOTES} INSERT INTO note VALUES ('rice'); {WORDS} {REBUILD}"
     [
         (NOTES, WORDS),
         (NOTES, WORDS.replace("fts5", "FTS4")),
+        (NOTES, WORDS.replace("content=note", "-- the source\n CONTENT = 'note'")),
+        (NOTES, WORDS.replace("note", '"note", content_rowid=[rowid]')),
         (NOTES, WORDS.replace("note", "note, columnsize = 0")),
         (NOTES, f"{WORDS} {REBUILD} INSERT INTO words (words) VALUES ('delete-all')"),
         (FILLED, f"DROP TABLE words; {WORDS}"),
@@ -40,6 +42,13 @@ def test_an_unfilled_index_is_refused_until_the_advised_migration(tmp_path, firs
     with started(tmp_path, with_scripts(first, second, advised)) as group:
         assert group.upgrade() == 3
         assert query(group, "SELECT text FROM words WHERE words MATCH 'tea'") == [("tea",)] * 2
+
+
+def test_an_unfilled_index_with_a_wrong_column_is_refused(tmp_path):
+    with started(tmp_path, with_scripts(NOTES, WORDS.replace("text", "body"))) as group:
+        group.propose(ROWS)
+        with pytest.raises(sqlite3.IntegrityError, match='index "words" empty'):
+            group.upgrade()
 
 
 def test_a_quoted_name_is_found(tmp_path):
@@ -64,6 +73,7 @@ def test_a_quoted_name_is_found(tmp_path):
         (NOTES, "CREATE VIRTUAL TABLE words USING fts4 (text, content='')"),
         (NOTES, "CREATE VIRTUAL TABLE words USING fts5 (text, content = '', columnsize = 0)"),
         (NOTES + WORDS, "ALTER TABLE words RENAME TO other"),
+        (NOTES + WORDS, "ALTER TABLE words RENAME TO other; CREATE VIRTUAL TABLE v USING fts3"),
         (NOTES + WORDS, OTHER + REBUILD.replace("words", "other")),
         (NOTES + WORDS, WORDS.replace("words", "IF NOT EXISTS words")),
     ],

@@ -1,5 +1,6 @@
 """The guide's commands that are lists of statements: which errors reject, and which stop."""
 
+import runpy
 import sqlite3
 import time
 
@@ -152,6 +153,36 @@ def test_a_stale_full_text_index_is_cured_by_a_skip_and_a_rebuild(guide, kind, t
         assert query(group, "SELECT * FROM note") == []
 
 
+def test_an_upsert_keeps_a_full_text_index_that_replace_leaves_stale(guide, kind, tmp_path):
+    class Indexed(kind):
+        migrations = (
+            """CREATE TABLE note (id INTEGER PRIMARY KEY, text);
+            CREATE VIRTUAL TABLE words USING fts5 (text, content = note);
+            CREATE TRIGGER added AFTER INSERT ON note BEGIN
+                INSERT INTO words (rowid, text) VALUES (new.id, new.text);
+            END;
+            CREATE TRIGGER removed AFTER DELETE ON note BEGIN
+                INSERT INTO words (words, rowid, text) VALUES ('delete', old.id, old.text);
+            END;
+            CREATE TRIGGER changed AFTER UPDATE ON note BEGIN
+                INSERT INTO words (words, rowid, text) VALUES ('delete', old.id, old.text);
+                INSERT INTO words (rowid, text) VALUES (new.id, new.text);
+            END""",
+        )
+
+    def search(text):
+        quoted = '"{}"'.format(text.replace('"', '""'))
+        return group.read(lambda it: it.select("SELECT rowid FROM words(?)", [quoted]))
+
+    upsert = "INSERT INTO note VALUES (1, ?) ON CONFLICT DO UPDATE SET text = excluded.text"
+    with started(tmp_path, Indexed) as group:
+        guide.run(group, [(upsert, ["tea"]), (upsert, ['a dog\'s "milk"'])])
+        assert search("tea") == search("") == []
+        assert search("dog's \"milk") == [(1,)]
+        guide.run(group, [("REPLACE INTO note VALUES (1, 'rice')", [])])
+        assert search("milk") == [(1,)]
+
+
 def test_run_changes_nothing_on_the_member_that_checks(kind, tmp_path):
     with started(tmp_path, kind) as group:
         group.read(lambda it: it.check([("ANALYZE stock", [])]))
@@ -196,19 +227,26 @@ def test_a_worker_does_not_retry_a_wrong_query(kind, tmp_path, socket_path, argu
 
 @pytest.mark.parametrize("name", ["IOERR_READ", "FULL", "CANTOPEN", "CORRUPT", "BUSY", "LOCKED"])
 def test_an_error_of_this_machine_in_a_read_stays_retryable(kind, tmp_path, name):
-    def fail(cursor, row):
+    def fail(*_):
         error = sqlite3.OperationalError("on purpose")
         error.sqlite_errorname = f"SQLITE_{name}"
         raise error
 
     with started(tmp_path, kind) as group:
-        group.read(lambda it: setattr(it.db, "row_factory", fail))
+        group.read(lambda it: setattr(it.db, "execute", fail))
         for read in (lambda it: it.select("SELECT 1"), lambda it: it.check([TEA])):
             with pytest.raises(sqlite3.OperationalError, match="on purpose"):
                 group.read(read)
 
 
-def test_a_member_that_needs_a_restart_blames_no_statement(guide, kind, tmp_path):
+def test_run_passes_a_statement_whose_plan_has_bytes_that_are_no_text(guide, kind, tmp_path):
+    blob = ("INSERT INTO stock VALUES (x'89504e47', 1)", [])
+    prefix = ("SELECT count FROM stock WHERE item GLOB ?", ["th\u00ff*"])
+    with started(tmp_path, kind) as group:
+        assert guide.run(group, [blob, prefix]) == [[], []]
+
+
+def test_a_member_that_needs_a_restart_blames_no_statement_and_stops(guide, kind, tmp_path):
     def allocate():
         raise MemoryError
 
@@ -218,11 +256,17 @@ def test_a_member_that_needs_a_restart_blames_no_statement(guide, kind, tmp_path
         with pytest.raises(MemoryError):
             group.read(lambda it: it.select("SELECT allocate() FROM stock"))
         with pytest.raises(sqlite3.DatabaseError, match="restart this member"):
+            group.read(lambda it: it.select("SELECT * FROM stock"))
+        with pytest.raises(raft.OutcomeUnknown, match="restart this member"):
             guide.add(group, "tea", 1)
+        assert not group.status().is_ready
+    with started(tmp_path, kind) as group:
+        assert query(group, "SELECT * FROM stock") == [("tea", 2)]
 
 
 def test_a_first_statement_checks_the_deadline(guide, kind, tmp_path):
     script = (ROOT / "docs/snippets/sqlite_deadline.sql").read_text()
+    guestbook = runpy.run_path(ROOT / "examples/host/workers/guestbook.py")
 
     class WithDeadline(kind):
         migrations = (*kind.migrations, script)
@@ -236,7 +280,7 @@ def test_a_first_statement_checks_the_deadline(guide, kind, tmp_path):
         try:
             guide.run(group, [("INSERT INTO deadline VALUES (?)", [deadline]), insert])
         except raft.Rejected as error:
-            assert error.reason == "the deadline has passed, or is too far ahead"
+            assert error.reason == guestbook["BAD_TIME"]
             return False
         return True
 

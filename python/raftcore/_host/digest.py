@@ -32,8 +32,9 @@ _LONGEST_TEXT = 100
 # A nested native walk takes more of the thread's stack than Python's, so deeper ones are not begun.
 _MAX_NATIVE_WALKS = 8
 
-# The classes whose `freeze_digest` has already caused a warning.
-_reported: WeakSet[type] = WeakSet()
+# The classes whose `freeze_digest` has returned no copy. It is not called again, because
+# commands would wait for it too.
+_ignored: WeakSet[type] = WeakSet()
 
 
 def digest_of(machine: StateMachine) -> bytes | None:
@@ -49,9 +50,10 @@ def digest_of(machine: StateMachine) -> bytes | None:
 
 def frozen_digest(machine: StateMachine) -> Callable[[BinaryIO], object] | None:
     """Call `freeze_digest`. Return a function that writes the digest of its copy, or None."""
-    write = machine.freeze_digest()
-    if write is None or not _is_compared_by_save(machine):
-        return write
+    if not _is_compared_by_save(machine):
+        return machine.freeze_digest()
+    if type(machine) in _ignored or (write := machine.freeze_digest()) is None:
+        return None
     # No program can write the digest of what `save` returns, so it hands over a whole copy.
     copy = getattr(write, "__self__", None)
     if (
@@ -61,12 +63,11 @@ def frozen_digest(machine: StateMachine) -> Callable[[BinaryIO], object] | None:
         and _is_compared_by_save(copy)
     ):
         return lambda file: file.write(encoded(saved_state(copy), copy._raftcore_codec))
-    if type(machine) not in _reported:
-        _reported.add(type(machine))
-        log_warning(
-            f"the result of {type(machine).__qualname__}.freeze_digest is ignored, so commands "
-            "wait for each digest: make a copy of the state machine, and return `copy.save_to`"
-        )
+    _ignored.add(type(machine))
+    log_warning(
+        f"{type(machine).__qualname__}.freeze_digest is ignored from now on, so commands wait for "
+        "each digest: let it make a copy of the state machine, and return `copy.save_to`"
+    )
     return None
 
 

@@ -50,7 +50,8 @@ struct lease : raftcore::typed_state_machine<take, token, text_codec> {
 
     raftcore::result<token> execute(const take &command, raftcore::position at) override
     {
-        if (command.owner.empty()) return rejected("the owner has no name");
+        if (command.owner.empty() || command.owner.size() > 200)
+            return rejected("an owner has from 1 to 200 bytes");
         if (command.for_ms < 1 || command.for_ms > 86'400'000)
             return rejected("a lease lasts from a millisecond to a day");
         if (!owner.empty()) return rejected("held by " + owner);
@@ -154,7 +155,8 @@ static void any_owner_keeps_the_lease_through_a_snapshot(host &all)
 static void a_lease_needs_an_owner_and_a_duration(host &all)
 {
     lease_group group = open_lease(all, 30);
-    for (const take &wrong : {take{"", 1}, take{"ada", 0}, take{"ada", INT64_MAX}})
+    const take too_long{std::string(201, 'a'), 1};
+    for (const take &wrong : {take{"", 1}, too_long, take{"ada", 0}, take{"ada", INT64_MAX}})
         FAILS(group.propose(wrong), RAFTCORE_ERR_REJECTED);
 }
 

@@ -61,8 +61,8 @@ class GuardedConnection(CursorOwner):
         self._has_changes = False
         # How often the authorizer was asked about an ALTER or a DROP.
         self._alterations = 0
-        # The names of the virtual tables that a trial has created or dropped.
-        self._tried_virtual_tables: set[str] = set()
+        # The names of the full-text indexes that a trial has created or dropped.
+        self._tried_indexes: set[str] = set()
         # The error's text for each statement and command while no transaction is open.
         self._no_transaction = rules.NO_TRANSACTION
         # Whether the query planner's statistics in memory may differ from the stored ones.
@@ -322,8 +322,9 @@ class GuardedConnection(CursorOwner):
             return sqlite3.SQLITE_OK
         self._has_new_schema |= action in _DEFINITIONS
         self._alterations += action in _ALTERATIONS
-        if self._functions.is_trial and first and action in _VIRTUAL_TABLE_CHANGES:
-            self._tried_virtual_tables.add(first)
+        is_tried = self._functions.is_trial and action in _VIRTUAL_TABLE_CHANGES
+        if is_tried and first and (second or "").lower() in ("fts4", "fts5"):
+            self._tried_indexes.add(first)
         if action == sqlite3.SQLITE_ANALYZE or (action in _WRITES and first in _STATISTICS):
             # A read can prepare such a statement, as with EXPLAIN, but cannot run it.
             self._has_new_statistics |= self._functions.position is not None

@@ -9,6 +9,10 @@ from . import errors
 from .connection import GuardedConnection
 
 DEFINITION = re.compile(r"CREATE VIRTUAL TABLE.*?\bUSING\W+fts([345])\b", re.IGNORECASE | re.DOTALL)
+_CONTENT_TABLE = re.compile(
+    r"""\bcontent \s* = \s* ((?:'[^']*')+ | (?:"[^"]*")+ | (?:`[^`]*`)+ | \[[^\]]*\] | \w+)""",
+    re.IGNORECASE | re.VERBOSE,
+)
 
 # The shadow table's blob whose first varint counts the indexed rows. FTS3 has no content table.
 _TOTALS = {"4": ("value", "_stat", 0), "5": ("block", "_data", 1)}
@@ -18,23 +22,24 @@ def quoted(name: str) -> str:
     return '"{}"'.format(name.replace('"', '""'))
 
 
-def indexes(db: GuardedConnection) -> dict[str, str]:
-    """Return the name of each index that can have a content table, with its version of FTS."""
+def virtual_tables(db: GuardedConnection) -> dict[str, str]:
+    """Return each virtual table's name and definition."""
     rows = db._query("SELECT name, sql FROM sqlite_master WHERE sql GLOB 'CREATE VIRTUAL TABLE*'")
-    matches = ((name, DEFINITION.match(sql.decode(errors="replace"))) for name, sql in rows)
-    return {name.decode(errors="replace"): it[1] for name, it in matches if it and it[1] in _TOTALS}
+    return {name.decode(errors="replace"): sql.decode(errors="replace") for name, sql in rows}
 
 
-def is_unfilled(db: GuardedConnection, name: str, version: str) -> bool:
-    """Whether an index is empty, although its content table has rows."""
-    column, suffix, row = _TOTALS[version]
+def is_unfilled(db: GuardedConnection, name: str, definition: str) -> bool:
+    """Whether a virtual table is an empty index, although its content table has rows."""
+    index, content = DEFINITION.match(definition), _CONTENT_TABLE.search(definition)
+    if not index or not content or index[1] not in _TOTALS:
+        return False
+    column, suffix, row = _TOTALS[index[1]]
+    totals = db._query(f"SELECT {column} FROM {quoted(name + suffix)} WHERE id = ?", row)
+    if totals and totals[0][0] and totals[0][0][0]:
+        return False
     try:
-        totals = db._query(f"SELECT {column} FROM {quoted(name + suffix)} WHERE id = ?", row)
-        if totals and totals[0][0] and totals[0][0][0]:
-            return False
-        # Without MATCH, an index reads its content table.
-        return bool(db._query(f"SELECT 1 FROM {quoted(name)} LIMIT 1"))
+        return bool(db._query(f"SELECT 1 FROM {content[1]} LIMIT 1"))
     except sqlite3.Error as error:
-        if errors.is_bad_statement(error):  # An index without content may refuse that.
+        if errors.is_bad_statement(error):  # A contentless index names no table that exists.
             return False
         raise

@@ -102,7 +102,7 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
         return
     had_second_rules = db._has_second_rules
     db._in_transaction()  # The observer must start while this member has the write lock.
-    earlier_indexes = full_text.indexes(db).keys()
+    earlier_tables = full_text.virtual_tables(db).keys()
     observer = Observer(db._path)
     db._functions.is_trial = True
     try:
@@ -110,7 +110,7 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
         db._begin(has_foreign_keys=False)
         for number in range(done + 1, len(scripts) + 1):
             _try(db, number, scripts[number - 1])
-        _check_new_indexes(db, earlier_indexes - db._tried_virtual_tables)
+        _check_new_indexes(db, earlier_tables - db._tried_indexes)
     except sqlite3.Error:
         if db._functions.untried is None:
             raise
@@ -120,7 +120,7 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
         )
     finally:
         db._functions.is_trial, db._functions.untried = False, None
-        db._tried_virtual_tables.clear()
+        db._tried_indexes.clear()
         with closing(observer):
             db._abandon()
             db._use_rules(are_second=had_second_rules)
@@ -141,11 +141,11 @@ def _try(db: GuardedConnection, number: int, script: str) -> None:
 
 def _check_new_indexes(db: GuardedConnection, older: set[str]) -> None:
     """Refuse an unfilled full-text index. Deleting one of its rows can stop every member."""
-    if not db._tried_virtual_tables:
+    if not db._tried_indexes:
         return
     db._flush()
-    for name, version in full_text.indexes(db).items():
-        if name not in older and full_text.is_unfilled(db, name, version):
+    for name, definition in full_text.virtual_tables(db).items():
+        if name not in older and full_text.is_unfilled(db, name, definition):
             index = full_text.quoted(name)
             raise sqlite3.IntegrityError(
                 f"the migrations leave the new full-text index {index} empty, although its content "
