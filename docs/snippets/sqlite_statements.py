@@ -38,8 +38,6 @@ class Statements(Database):
             raise raftcore.Rejected(str(error)) from error
 
     def check(self, command: Command) -> None:
-        if not self.db.in_transaction:
-            return  # A failed read has ended it. The command stops this member, for a restart.
         with self._blaming_the_caller():
             for sql, parameters in command:
                 self.db.execute(f"EXPLAIN {sql}", parameters).close()
@@ -59,6 +57,7 @@ class Statements(Database):
             yield
         except (sqlite3.Error, TypeError, ValueError, OverflowError) as error:
             name = getattr(error, "sqlite_errorname", "")
+            # Without a transaction, this member needs a restart.
             if self.retryable.search(name) or not self.db.in_transaction:
                 raise
             raise raftcore.UsageError(str(error)) from error
@@ -67,7 +66,11 @@ class Statements(Database):
 def run(
     group: raftcore.Group[Statements], statements: Command, request_id: str | None = None
 ) -> list[list[Any]]:
-    group.read(lambda it: it.check(statements))
+    try:
+        group.read(lambda it: it.check(statements))
+    except sqlite3.Error:
+        group.propose([])  # This stops a member that needs a restart, so that it is noticed.
+        raise
     if request_id is None:
         return group.propose(statements)
     return group.propose_once(request_id, statements)

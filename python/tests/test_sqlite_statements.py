@@ -171,7 +171,7 @@ def test_an_upsert_keeps_a_full_text_index_that_replace_leaves_stale(guide, kind
         )
 
     def search(text):
-        quoted = '"{}"'.format(text.replace('"', '""'))
+        quoted = " ".join('"{}"'.format(it.replace('"', '""')) for it in text.split(" "))
         return group.read(lambda it: it.select("SELECT rowid FROM words(?)", [quoted]))
 
     upsert = "INSERT INTO note VALUES (1, ?) ON CONFLICT DO UPDATE SET text = excluded.text"
@@ -246,7 +246,7 @@ def test_run_passes_a_statement_whose_plan_has_bytes_that_are_no_text(guide, kin
         assert guide.run(group, [blob, prefix]) == [[], []]
 
 
-def test_a_member_that_needs_a_restart_blames_no_statement_and_stops(guide, kind, tmp_path):
+def test_a_member_that_needs_a_restart_stops_without_an_unchecked_command(guide, kind, tmp_path):
     def allocate():
         raise MemoryError
 
@@ -258,10 +258,10 @@ def test_a_member_that_needs_a_restart_blames_no_statement_and_stops(guide, kind
         with pytest.raises(sqlite3.DatabaseError, match="restart this member"):
             group.read(lambda it: it.select("SELECT * FROM stock"))
         with pytest.raises(raft.OutcomeUnknown, match="restart this member"):
-            guide.add(group, "tea", 1)
+            guide.run(group, [("UPDATE stock SET item = now()", [])])
         assert not group.status().is_ready
     with started(tmp_path, kind) as group:
-        assert query(group, "SELECT * FROM stock") == [("tea", 2)]
+        assert query(group, "SELECT * FROM stock") == [("tea", 1)]
 
 
 def test_a_first_statement_checks_the_deadline(guide, kind, tmp_path):

@@ -109,7 +109,8 @@ func TestAWatchOutlastsTimeoutsAndEndsWithItsContext(t *testing.T) {
 	}
 	cancel()
 	// The last call may have timed out just before the cancellation.
-	if err := receive(t, ended); !errors.As(err, new(*host.Error)) {
+	err := receive(t, ended)
+	if !errors.Is(err, host.ErrNotAccepted) && !errors.Is(err, host.ErrOutcomeUnknown) {
 		t.Error(err)
 	}
 }

@@ -30,16 +30,19 @@ def virtual_tables(db: GuardedConnection) -> dict[str, str]:
 
 def is_unfilled(db: GuardedConnection, name: str, definition: str) -> bool:
     """Whether a virtual table is an empty index, although its content table has rows."""
-    index, content = DEFINITION.match(definition), _CONTENT_TABLE.search(definition)
-    if not index or not content or index[1] not in _TOTALS:
+    index = DEFINITION.match(definition)
+    if not index or index[1] not in _TOTALS:
         return False
     column, suffix, row = _TOTALS[index[1]]
     totals = db._query(f"SELECT {column} FROM {quoted(name + suffix)} WHERE id = ?", row)
     if totals and totals[0][0] and totals[0][0][0]:
         return False
-    try:
-        return bool(db._query(f"SELECT 1 FROM {content[1]} LIMIT 1"))
-    except sqlite3.Error as error:
-        if errors.is_bad_statement(error):  # A contentless index names no table that exists.
-            return False
-        raise
+    # Without MATCH, an index reads its content table. That fails if it has none, or if it names a
+    # wrong column. Only then ask the table itself, because the pattern misses some odd names.
+    for table in (quoted(name), *_CONTENT_TABLE.findall(definition)):
+        try:
+            return bool(db._query(f"SELECT 1 FROM {table} LIMIT 1"))
+        except sqlite3.Error as error:
+            if not errors.is_bad_statement(error):
+                raise
+    return False
