@@ -28,7 +28,6 @@ _ALTERATIONS = (
     sqlite3.SQLITE_DROP_VIEW,
     sqlite3.SQLITE_DROP_VTABLE,
 )
-_VIRTUAL_TABLE_CHANGES = (sqlite3.SQLITE_CREATE_VTABLE, sqlite3.SQLITE_DROP_VTABLE)
 _WRITES = (sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_DELETE)
 _STATISTICS = ("sqlite_stat1", "sqlite_stat4")
 _SECOND_WRITER = (
@@ -61,8 +60,8 @@ class GuardedConnection(CursorOwner):
         self._has_changes = False
         # How often the authorizer was asked about an ALTER or a DROP.
         self._alterations = 0
-        # The names of the full-text indexes that a trial has created or dropped.
-        self._tried_indexes: set[str] = set()
+        # In a trial: the schema's rowids of the virtual tables that are older than its migrations.
+        self._older_tables: set[int] = set()
         # The error's text for each statement and command while no transaction is open.
         self._no_transaction = rules.NO_TRANSACTION
         # Whether the query planner's statistics in memory may differ from the stored ones.
@@ -322,9 +321,6 @@ class GuardedConnection(CursorOwner):
             return sqlite3.SQLITE_OK
         self._has_new_schema |= action in _DEFINITIONS
         self._alterations += action in _ALTERATIONS
-        is_tried = self._functions.is_trial and action in _VIRTUAL_TABLE_CHANGES
-        if is_tried and first and (second or "").lower() in ("fts4", "fts5"):
-            self._tried_indexes.add(first)
         if action == sqlite3.SQLITE_ANALYZE or (action in _WRITES and first in _STATISTICS):
             # A read can prepare such a statement, as with EXPLAIN, but cannot run it.
             self._has_new_statistics |= self._functions.position is not None

@@ -22,10 +22,13 @@ def quoted(name: str) -> str:
     return '"{}"'.format(name.replace('"', '""'))
 
 
-def virtual_tables(db: GuardedConnection) -> dict[str, str]:
-    """Return each virtual table's name and definition."""
-    rows = db._query("SELECT name, sql FROM sqlite_master WHERE sql GLOB 'CREATE VIRTUAL TABLE*'")
-    return {name.decode(errors="replace"): sql.decode(errors="replace") for name, sql in rows}
+def virtual_tables(db: GuardedConnection) -> list[tuple[int, str, str]]:
+    """Return each virtual table's rowid in the schema, its name and its definition."""
+    query = "SELECT rowid, name, sql FROM sqlite_master WHERE sql GLOB 'CREATE VIRTUAL TABLE*'"
+    return [
+        (rowid, name.decode(errors="replace"), sql.decode(errors="replace"))
+        for rowid, name, sql in db._query(query)
+    ]
 
 
 def is_unfilled(db: GuardedConnection, name: str, definition: str) -> bool:

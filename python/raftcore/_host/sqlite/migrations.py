@@ -102,15 +102,15 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
         return
     had_second_rules = db._has_second_rules
     db._in_transaction()  # The observer must start while this member has the write lock.
-    earlier_tables = full_text.virtual_tables(db).keys()
     observer = Observer(db._path)
     db._functions.is_trial = True
     try:
         db._abandon()
         db._begin(has_foreign_keys=False)
+        db._older_tables = {rowid for rowid, _, _ in full_text.virtual_tables(db)}
         for number in range(done + 1, len(scripts) + 1):
             _try(db, number, scripts[number - 1])
-        _check_new_indexes(db, earlier_tables - db._tried_indexes)
+        _check_new_indexes(db)
     except sqlite3.Error:
         if db._functions.untried is None:
             raise
@@ -120,7 +120,7 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
         )
     finally:
         db._functions.is_trial, db._functions.untried = False, None
-        db._tried_indexes.clear()
+        db._older_tables.clear()
         with closing(observer):
             db._abandon()
             db._use_rules(are_second=had_second_rules)
@@ -139,13 +139,13 @@ def _try(db: GuardedConnection, number: int, script: str) -> None:
         raise
 
 
-def _check_new_indexes(db: GuardedConnection, older: set[str]) -> None:
+def _check_new_indexes(db: GuardedConnection) -> None:
     """Refuse an unfilled full-text index. Deleting one of its rows can stop every member."""
-    if not db._tried_indexes:
-        return
-    db._flush()
-    for name, definition in full_text.virtual_tables(db).items():
-        if name not in older and full_text.is_unfilled(db, name, definition):
+    for rowid, name, definition in full_text.virtual_tables(db):
+        if rowid in db._older_tables:
+            continue
+        db._flush()
+        if full_text.is_unfilled(db, name, _without_comments(definition)):
             index = full_text.quoted(name)
             raise sqlite3.IntegrityError(
                 f"the migrations leave the new full-text index {index} empty, although its content "
@@ -153,6 +153,10 @@ def _check_new_indexes(db: GuardedConnection, older: set[str]) -> None:
                 f"INTO {index} ({index}) VALUES ('rebuild')`. If the index is empty on purpose, "
                 "run `raftcore upgrade`, which makes no trial"
             )
+
+
+def _without_comments(sql: str) -> str:
+    return _SEMICOLON_OR_TEXT.sub(lambda it: " " if it[0].startswith(("--", "/*")) else it[0], sql)
 
 
 def _execute(db: GuardedConnection, number: int, script: str) -> None:
@@ -183,6 +187,9 @@ def _execute_statement(db: GuardedConnection, statement: str) -> bool:
     """Return whether the statement has changed a row, or altered or dropped something."""
     before = db.total_changes, db._alterations
     db.execute(statement).fetchall()
+    if db._older_tables and db._alterations != before[1]:
+        # A renamed table keeps its rowid, but a new one can get that of a dropped one.
+        db._older_tables &= {rowid for rowid, _, _ in full_text.virtual_tables(db)}
     # A new virtual table writes only to its own new tables, and SQLite counts those rows.
     return (db.total_changes, db._alterations) != before and not _NEW_VIRTUAL.match(statement)
 
