@@ -152,12 +152,12 @@ fn a_recovery_that_chose_a_host_without_its_database_is_repeated_from_the_other(
         fs::write(site.folder.join(format!("report-{host}")), report.bytes).unwrap();
     }
     let asked = site.expect(5, "recover continue 1 report-1 report-2 --json");
-    asked.says("a host whose database is lost or too old counts as lost");
+    asked.says("a host whose database is lost or too old can count as lost");
     let chosen = asked.each("newest_host")[0].as_u64().unwrap();
     let other = 3 - chosen;
     site.expect(0, &format!("recover continue {chosen} report-1 report-2 --yes"));
     let left = site.expect(0, &format!("recover continue {other} report-1 report-2 --yes"));
-    left.says("Keep it until the chosen host is ready");
+    left.says("Keep it until you have checked that no data is missing");
     rename(&site, &format!("{other}.db"), "kept.db");
     try_start(&mut site, other).unwrap();
     fs::remove_file(site.folder.join(format!("{chosen}.db"))).unwrap();
@@ -172,4 +172,21 @@ fn a_recovery_that_chose_a_host_without_its_database_is_repeated_from_the_other(
     assert_eq!(site.read(other, 1), "abc");
     join(&mut site, other, 5);
     assert_eq!(site.read(5, 1), "abc");
+}
+
+#[test]
+fn without_any_database_the_host_with_a_whole_snapshot_is_the_survivor() {
+    let mut site = with_stubs(2);
+    site.stop(1);
+    site.until("backup 2 --local --to file");
+    site.stop(2);
+    for host in [1, 2] {
+        fs::remove_file(site.folder.join(format!("{host}.db"))).unwrap();
+    }
+    assert!(try_start(&mut site, 1).unwrap_err().reason.contains("counts as lost"));
+    try_start(&mut site, 2).unwrap();
+    site.stop(2);
+    site.expect(0, "recover continue 2 --yes");
+    try_start(&mut site, 2).unwrap();
+    assert_eq!(site.read(2, 1), "abc");
 }

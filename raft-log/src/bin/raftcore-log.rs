@@ -9,7 +9,7 @@ const USAGE: &str = "usage: raftcore-log list|check FOLDER
 
 const HELP: &str = "
 Lists and verifies a folder with raftcore's durable log, without changing it. No program may have
-the folder open: stop the service first, or copy its folder.
+the folder open: stop the service first.
 
 list   verifies every checksum of the log and prints a line for each group
 check  does the same, and verifies the snapshots, too

@@ -151,7 +151,8 @@ class Advice(Ledger):
         refusal = self.follow("raftcore recover continue FOLDER", 1, code=REFUSED)
         self.assertIn(f'follow "{DAMAGE_HEADING}"', refusal)
         page = (ROOT / "docs/src/host-members.md").read_text()
-        [backup] = commands(page.partition(f"# {DAMAGE_HEADING}\n")[2], "backup")
+        backups = commands(page.partition(f"# {DAMAGE_HEADING}\n")[2], "backup")
+        [backup] = (it for it in backups if "--last-snapshot" in it)
         saved = self.folder / "saved"
         self.assertIn("damaged", self.follow(backup, 1, NEW=shlex.quote(str(saved))))
         self.assertEqual({path: path.read_bytes() for path in self.data(1).iterdir()}, before)

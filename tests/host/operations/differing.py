@@ -27,6 +27,7 @@ from support import REFUSED, ROOT, Case
 PAGE = (ROOT / "docs/src/host-repairs.md").read_text()
 STEPS = PAGE.partition("### Repair the group")[2].partition("\n#")[0]
 STOP = "A member stops at a command"
+STOP_STEPS = PAGE.partition(f"## {STOP}")[2].partition("\n#")[0]
 HOSTS = (1, 2, 3)
 ADDRESSES = {host: f"127.0.0.1:{7100 + host}" for host in HOSTS}
 
@@ -85,6 +86,17 @@ class Orders(Case):
     def state(self, host: int) -> Any:
         return json.loads(self.cluster[host].call("list"))
 
+    def wait_for_stop(self, *hosts: int) -> int:
+        """Returns the index of the command at which these hosts stop."""
+
+        def has_stopped(host: int) -> bool:
+            done = self.execute("raftcore", "alive", self.data(host))
+            return STOP in done.stdout + done.stderr
+
+        wait_until("the stops", lambda: all(map(has_stopped, hosts)))
+        index: int = self.json("log", "show", self.data(hosts[0]))["index"]
+        return index
+
     def verify(self) -> Any:
         """Returns the first comparison in which all running hosts take part."""
         running = self.cluster.running
@@ -116,15 +128,19 @@ class Orders(Case):
 
     # ---- the guide's steps
 
+    def back_up_locally(self, host: int, steps: str = STEPS) -> int:
+        """Returns the backup's index."""
+        path = self.backups[host] = self.folder / f"backup-{next(self.numbers)}"
+        printed = self.must(*from_guide("backup", steps, FOLDER=self.data(host), BACKUP=path))
+        header, row = (line.split() for line in printed.lower().splitlines())
+        return int(row[header.index("index")])
+
     def back_up(self, *hosts: int) -> None:
         """Step 1. Repeats a backup that is behind."""
         index: int = self.verify()["index"]
 
         def is_complete(host: int) -> bool:
-            path = self.backups[host] = self.folder / f"backup-{next(self.numbers)}"
-            printed = self.must(*from_guide("backup", FOLDER=self.data(host), BACKUP=path))
-            header, row = (line.split() for line in printed.lower().splitlines())
-            return int(row[header.index("index")]) >= index
+            return self.back_up_locally(host) >= index
 
         for host in hosts:
             wait_until(f"a backup of host {host} at {index}", partial(is_complete, host))
@@ -298,20 +314,51 @@ class Sqlite(Orders):
         self.make_leader(2)
         self.order(at=2)
         self.cluster[2].call(f"close {self.acknowledged.pop('key-0')}")
-
-        def has_stopped(host: int) -> bool:
-            done = self.execute("raftcore", "alive", self.data(host))
-            return STOP in done.stdout + done.stderr
-
-        wait_until("two stops", lambda: has_stopped(1) and has_stopped(3))
-        index = json.loads(self.tool("log", "show", self.data(1), "--json"))["index"]
+        index = self.wait_for_stop(1, 3)
         skip = self.execute("raftcore", "log", "skip", self.data(1), index, "--yes")
         self.assertRegex(skip.stderr, f"not skipped, .*states may differ.*{STOP}")
 
-        steps = PAGE.partition(f"## {STOP}")[2].partition("\n#")[0]
-        self.backups[2] = self.folder / "backup"
-        self.must(*from_guide("backup", steps, FOLDER=self.data(2), BACKUP=self.backups[2]))
+        self.assertGreaterEqual(self.back_up_locally(2, STOP_STEPS), index - 1)
         self.restore(right=2)
+        self.expect_cure()
+
+    def test_backup_of_a_member_that_was_behind_at_a_stop_is_not_restored(self) -> None:
+        self.start(*HOSTS)
+        self.make_leader(1)
+        self.order(at=1)
+        self.cluster.stop(3)
+        self.order(at=1)
+        self.cluster[1].tell("close absent")
+        index = self.wait_for_stop(1, 2)
+        self.launch(3)
+        self.tool("alive", self.data(3))
+        self.assertLess(self.back_up_locally(3, STOP_STEPS), index - 1)
+        self.assertIn("`failed_command` minus 1", STOP_STEPS)
+        self.cluster.kill(1, 2)
+        for host in (1, 2):
+            self.tool("log", "skip", self.data(host), index, "--yes")
+        self.start(1, 2)
+        self.expect_cure()
+
+    def test_results_of_the_only_stopped_member_are_kept_in_its_copy(self) -> None:
+        self.start(*HOSTS, bug="region", NO_CHECKS="1")
+        self.make_leader(1)
+        self.order(at=3, count=5)
+        # This commits the database. A stop rolls back what is not committed.
+        self.tool("snapshot", self.data(3))
+        self.cluster[1].call(f"close {self.cluster[1].call('order closed')}")
+        self.wait_for_stop(3)
+        self.assertIn("copy the stopped host's folder and database", STOP_STEPS)
+        copy = shutil.copytree(self.disk(3), self.folder / "copy")
+        self.cluster.stop(3)
+        self.launch(3)
+        self.wait_for_stop(3)
+        self.back_up_locally(1)
+        self.restore(right=1)
+        self.assertNotEqual(self.state(3)["key-0"], self.acknowledged["key-0"])
+        with closing(sqlite3.connect(copy / "orders.sqlite")) as db:
+            for key, id in db.execute("SELECT * FROM orders WHERE key != 'closed'"):
+                self.cluster[1].call(f"set {key} {id}")
         self.expect_cure()
 
     def test_leader_whose_file_was_edited_gets_a_new_disk(self) -> None:

@@ -2,7 +2,8 @@
 
 import shutil
 
-from cluster import LEDGER, Ledger, ask
+from advice import DAMAGE_HEADING, commands
+from cluster import LEDGER, Ledger, Write, ask
 from processes import wait_until
 from support import REFUSED, ROOT
 
@@ -12,6 +13,14 @@ SKIP_HEADING = "Members that disagree about a skip"
 class LastCopy(Ledger):
     def wait_for_advice(self, text: str, host: int) -> None:
         wait_until(text, lambda: text in self.tool("status", self.data(host)))
+
+    def damage_log(self, host: int, write: Write) -> None:
+        key = write.result.partition(":")[2].encode()
+        for file in self.data(host).glob("*.log"):
+            with file.open("r+b") as log:
+                damaged = log.read().replace(key, key.upper())
+                log.seek(0)
+                log.write(damaged)
 
     def test_without_a_majority_the_side_with_the_highest_commit_survives_a_skip(self) -> None:
         self.found(1, 2, 3, program="tolerant")
@@ -67,9 +76,7 @@ class LastCopy(Ledger):
         [write, *_] = self.write(20)
         self.check()
         self.cluster.stop(2, 3)
-        key = write.result.partition(":")[2].encode()
-        for file in self.data(3).glob("*.log"):
-            file.write_bytes(file.read_bytes().replace(key, key.upper()))
+        self.damage_log(3, write)
         self.start(1)
         refusal = self.execute("raftcore", "log", "check", self.data(3))
         self.assertEqual(refusal.returncode, REFUSED)
@@ -80,3 +87,40 @@ class LastCopy(Ledger):
         self.start(3)
         self.add(3, at=1)
         self.check()
+
+    def test_a_lone_member_with_a_damaged_log_is_backed_up_before_it_stops(self) -> None:
+        self.found(1)
+        [write, *_] = self.write(20)
+        self.damage_log(1, write)
+        page = (ROOT / "docs/src/host-members.md").read_text()
+        [backup, _] = commands(page.partition(f"# {DAMAGE_HEADING}\n")[2], "backup")
+        saved = self.folder / "saved"
+        places = {"FOLDER": self.data(1), "NEW": saved}
+        self.must(*(places.get(word, word) for word in backup.split()))
+        self.cluster.stop(1)
+        self.must("raftcore", "log", "check", self.data(1), code=REFUSED)
+        self.data(1).rename(self.folder / "aside")
+        [member] = self.members()
+        self.tool("restore", self.data(1), "--from", saved, "--id", 1, "--member", member, "--yes")
+        self.start(1)
+        self.check()
+
+    def test_lost_hosts_pass_their_intact_group_on_before_a_recovery(self) -> None:
+        """Follows "A lost database". Hosts 2 and 3 stand for hosts that cannot open group 1."""
+        both = "1=1,2,3 2=1,2,3"
+        self.plan(1, 2, 3)
+        self.start(1, 2, 3, first_start="found", groups=both)
+        self.ready(1, 2, 3)
+        self.check()
+        self.cluster.stop(1)
+        wait_until("a write", lambda: ask(2, "in 2 add paid")[0] == "ok")
+        self.cluster.stop(2, 3)
+        self.start(1, groups=both)
+        self.start(2, 3, groups="2=1,2,3")
+        wait_until("the survivor to apply", lambda: "1:paid" in ask(1, "in 2 list"))
+        self.destroy(2, 3)
+        self.cluster.stop(1)
+        self.tool("recover", "continue", self.data(1), "--yes")
+        self.start(1, groups=both)
+        self.check()
+        self.assertIn("1:paid", ask(1, "in 2 list"))

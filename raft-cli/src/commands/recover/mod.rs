@@ -21,8 +21,9 @@ use crate::terminal::{Progress, confirm};
 
 /// A report says nothing about databases, nor about the option.
 const LOST_DATABASE: &str = "The recovery cannot see databases. With `snapshots_on_demand`, a host \
-                             whose database is lost or too old counts as lost: leave its report \
-                             out, and keep the other databases until the chosen host is ready.";
+                             whose database is lost or too old can count as lost. Keep all \
+                             databases, and first read \"A lost database\" in the guide \
+                             (docs/src/host-on-demand.md).";
 
 pub(crate) fn inspect(arguments: &Arguments<'_>) -> Result<Output> {
     let stopped = Target::stopped(&arguments.folder())?;

@@ -47,7 +47,7 @@ pub(super) fn steps(
         steps.push((
             format!(
                 "If this host's state machine has a database for {groups}, move it away. Keep it \
-                 until the chosen host is ready."
+                 until you have checked that no data is missing."
             ),
             vec![],
         ));

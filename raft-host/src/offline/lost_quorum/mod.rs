@@ -65,8 +65,9 @@ pub struct Recovered {
 /// folders on several machines, see [`recover_survivor`].
 ///
 /// The recovery cannot see databases. With
-/// [`snapshots_on_demand`](crate::Options::snapshots_on_demand), leave out a host whose database is
-/// lost or too old, and keep the other databases until the chosen member is ready.
+/// [`snapshots_on_demand`](crate::Options::snapshots_on_demand), leave out a host that cannot open
+/// the group because its database is lost or too old. Keep the other databases until you have
+/// checked that no data is missing.
 ///
 /// # Errors
 /// Fails before changing any group if the log of a data folder is missing or damaged, or if two

@@ -95,6 +95,19 @@ fn room_for_one_whole_snapshot_is_enough_for_any_number_of_them() {
 }
 
 #[test]
+fn a_disk_of_the_size_in_the_guide_has_room_for_a_whole_snapshot_at_any_time() {
+    let mut engines = with_state(1);
+    let log = &engines.options.log;
+    let maximum = log.reserve_bytes + 6 * (log.segment_bytes + SNAPSHOT_BYTES);
+    engines.disks[&1].set_capacity(Some(maximum + STATE + ROW_BYTES));
+    for quarters in [1, 3, 6, 11, 30, 160] {
+        overwrite(&mut engines, quarters * SNAPSHOT_BYTES / 4);
+        snapshot(&mut engines, 1).unwrap();
+    }
+    assert_never_full(&engines, 1);
+}
+
+#[test]
 fn the_log_grows_beside_a_whole_snapshot_for_which_no_second_one_would_fit() {
     for free in (28..36).map(|sixteenths| STATE * sixteenths / 16) {
         let mut engines = with_state(1);
