@@ -228,6 +228,23 @@ fn connections_to_a_host_that_falls_silent_again_and_again_do_not_pile_up() {
 #[test]
 fn commands_are_forwarded_again_if_the_connection_changes_while_no_leader_is_known() {
     let mut engines = Engines::founded(3);
+    // Wake host 2, so that its election timer expires before it closes the silent connection.
+    engines.write(2, "a");
+    engines.hold(1, 2, true);
+    engines.hold(2, 1, true);
+    engines.parted = vec![[1, 2]];
+    engines.propose(2, "b");
+    engines.run_until(|engines| engines.status(2).leader.is_none());
+    assert_eq!(engines.connections(), 3, "the connection must outlast the known leader");
+    engines.parted.clear();
+    engines.cut([1, 2]);
+    engines.write(2, "c");
+    assert_eq!(engines.commands(2), "a b c");
+}
+
+#[test]
+fn commands_are_forwarded_again_by_a_resting_follower_whose_connection_fell_silent() {
+    let mut engines = Engines::founded(3);
     // The group is idle, so the leader sends no heartbeats until a member wakes it. Hold back host
     // 2's messages to the leader, and allow no new connection, so that host 2 cannot wake it.
     engines.hold(2, 1, true);
