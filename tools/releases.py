@@ -52,6 +52,7 @@ def sources(release: str) -> Path:
             shutil.rmtree(unfinished, ignore_errors=True)
             unpack(release, unfinished)
             mark_version(unfinished, release)
+            drop_pkg_config_paths(unfinished)
             unfinished.rename(tree)
     return tree
 
@@ -64,6 +65,13 @@ def unpack(release: str, folder: Path) -> None:
         sys.exit(NO_HISTORY.format(release=release, said=done.stderr.decode().strip()))
     with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
         archive.extractall(folder)
+
+
+def drop_pkg_config_paths(tree: Path) -> None:
+    """Go 1.27 refuses the path of a .pc file in a cgo directive. The releases up to 0.1.8 have one,
+    which they need only if no library is installed."""
+    for file in tree.glob("bindings/go/**/link_*.go"):
+        file.write_text(re.sub(r"(#cgo pkg-config:) \S+/here\.pc", r"\1", file.read_text()))
 
 
 def mark_version(tree: Path, mark: str) -> None:

@@ -280,6 +280,7 @@ func TestTheCommandNeedsABuiltOrInstalledLibrary(t *testing.T) {
 	clone.with("BUILD="+built, "PREFIX="+clone.path("prefix")).run(install)
 	expectText(t, "links the installed libraftcore", p.run(script(clone.folder)))
 	p.expectToRunOn("raftcore", "-tags", "raftcore_static")
+	p.with("LD_LIBRARY_PATH=" + clone.path("prefix/lib")).expectToRunOn("raftcore")
 }
 
 func TestTheReplacementExportsEveryNameThatEtcdRaftExports(t *testing.T) {

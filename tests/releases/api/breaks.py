@@ -80,7 +80,7 @@ def go_api(tree: Path) -> Path:
         # These builds are never linked. RAFTCORE_API_ONLY is defined only to keep them apart from
         # normal builds in Go's build cache.
         "CGO_CPPFLAGS": "-DRAFTCORE_INSTALLED -DRAFTCORE_API_ONLY",
-        "GOFLAGS": "-mod=readonly",
+        "GOFLAGS": "-mod=readonly -tags=raftcore_shared",
     }
     run(apidiff(), "-m", "-w", file, GO_MODULE, folder=tree / "bindings/go", **environment)
     return file

@@ -4,6 +4,7 @@ package main
 // the library or links an installed copy.
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -44,15 +45,22 @@ func findLibrary(source string, env environment) (library, error) {
 			"raftcore_static for the static library."
 	}
 	isLicence := func(name string) bool { return strings.HasPrefix(name, "LICEN") }
-	return lib, errors.Join(
+	err := errors.Join(
 		lib.files.add("internal/lib", folder, func(name string) bool {
 			return name != filepath.Base(archive)
 		}),
 		lib.files.add("internal/lib", source, isLicence),
 		lib.files.add("internal/capi", filepath.Join(source, "internal", "capi"), isLinkFile))
+	// The replacement has no clone around it, so the shared library needs no build tag there.
+	const shared = "internal/capi/link_shared.go"
+	lib.files[shared] = bytes.Replace(lib.files[shared],
+		[]byte("//go:build raftcore_shared && "), []byte("//go:build "), 1)
+	return lib, err
 }
 
-func isLinkFile(name string) bool { return strings.HasPrefix(name, "link_") }
+func isLinkFile(name string) bool {
+	return strings.HasPrefix(name, "link_") && name != "link_clone.go"
+}
 
 const linkCarried = `//go:build %[1]s && %[2]s
 

@@ -1,10 +1,11 @@
-/* Used when libraftcore is not installed: selects the library built in the raftcore checkout that
- * contains this module, or a copy of that library and its headers in a vendor folder. */
+/* Used without a build tag: selects the library built in the raftcore checkout that contains this
+ * module, or a copy of that library and its headers in a vendor folder. */
 #if __has_include("../../../../include/raftcore.h") && __has_include("libraftcore-clone.a")
 #include "../../../../include/raftcore.h"
 #include "../../../../include/raftcore_host.h"
 #elif __has_include("../../../../include/raftcore.h")
 #error libraftcore is missing. Run `make lib` in the clone of raftcore; it needs Rust. \
+For an installed library, build with -tags raftcore_shared or -tags raftcore_static. \
 To test this module with a quick, unoptimised build instead, run this there first: \
 `bindings/go/run install && eval "$(bindings/go/run env)"`
 #elif __has_include("libraftcore-clone.a")
@@ -14,5 +15,6 @@ To test this module with a quick, unoptimised build instead, run this there firs
 run: cp "$RAFTCORE"/include/raftcore*.h "$RAFTCORE"/bindings/go/internal/lib/libraftcore-clone.a \
 vendor/github.com/raftcore/raftcore/bindings/go/internal/lib
 #else
-#error libraftcore is not installed. In a clone of raftcore, run `make lib && sudo tools/install`.
+#error this copy of the module has no libraftcore. Build with -tags raftcore_shared or \
+-tags raftcore_static. To install the library, run `make lib && sudo tools/install` in a clone.
 #endif

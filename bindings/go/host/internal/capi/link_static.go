@@ -2,12 +2,8 @@
 
 package capi
 
-// Build tags select shared or static linking, each in its own file. Switching through the arguments
-// to pkg-config would not work, because Go's build cache does not notice when they change.
+// Static and shared linking each have their own Go file, selected by a build tag. Go's build cache
+// ignores the arguments to pkg-config, so changing only those would not cause a rebuild.
 
-// #cgo LDFLAGS: -L${SRCDIR}/../../../internal/lib
-// #cgo pkg-config: ../../../internal/lib/here.pc raftcore-static
+// #cgo pkg-config: raftcore-static
 import "C"
-
-// Package lib has the pkg-config files that the cgo directives above refer to.
-import _ "github.com/raftcore/raftcore/bindings/go/internal/lib"
