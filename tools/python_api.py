@@ -198,12 +198,12 @@ def parameters(arguments: ast.arguments) -> list[str]:
 
     positional = arguments.posonlyargs + arguments.args
     defaults = [None] * (len(positional) - len(arguments.defaults)) + arguments.defaults
-    shown = list(map(show, positional, defaults))
+    shown = list(map(show, positional, defaults, strict=True))
     if arguments.posonlyargs:
         shown.insert(len(arguments.posonlyargs), "/")
     if arguments.vararg or arguments.kwonlyargs:
         shown.append("*" + (show(arguments.vararg, None) if arguments.vararg else ""))
-    shown += map(show, arguments.kwonlyargs, arguments.kw_defaults)
+    shown += map(show, arguments.kwonlyargs, arguments.kw_defaults, strict=True)
     if arguments.kwarg:
         shown.append("**" + show(arguments.kwarg, None))
     return shown[1:] if positional and positional[0].arg in ("self", "cls") else shown

@@ -91,7 +91,7 @@ class Peaks:
         """Returns the current usage of each member."""
         now = {folder: usage_of(pid, folder) for folder, pid in self.pids.copy().items()}
         for folder, usage in now.items():
-            self.of_member[folder] = Usage(*map(max, self.of_member[folder], usage))
+            self.of_member[folder] = Usage(*map(max, self.of_member[folder], usage, strict=True))
         self.disk = max(self.disk, sum(one.host_folder + one.database for one in now.values()))
         return now
 

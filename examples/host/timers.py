@@ -2,12 +2,9 @@
 
 from collections.abc import Callable
 from heapq import heappop, heappush
-from typing import Generic, TypeVar
-
-Value = TypeVar("Value")
 
 
-class Timers(Generic[Value]):
+class Timers[Value]:
     """Named values, each due at `deadline(value)`. Never change a value: `set` a new one.
 
     The heap is only a cache. No result depends on its history, so snapshots leave it out.

@@ -8,9 +8,7 @@ import io
 # Do not import `typing` at run time: it is slow to import.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from typing_extensions import Buffer
+    from collections.abc import Buffer, Callable
 
 PIECE_BYTES = 1 << 18
 

@@ -1,13 +1,11 @@
 """Type stubs for the extension module of raftcore, which is implemented in Rust."""
 
 import builtins
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Buffer, Iterable, Iterator, Mapping
 from io import BufferedReader
 from os import PathLike
 from types import TracebackType
 from typing import Any, ClassVar, Final, Literal, Self, final, overload
-
-from typing_extensions import Buffer
 
 from ._core.snapshots import SnapshotWriter
 from ._core.storage import Storage

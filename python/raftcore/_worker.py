@@ -35,8 +35,7 @@ class WorkerStoppedError(StoppedError):
 
 
 def is_thread_refused(error: BaseException) -> bool:
-    """Whether this is the error of Python 3.12.0 to 3.12.2, which start no thread once the main
-    thread has returned."""
+    """Whether Python has refused to start a thread because it is shutting down."""
     return isinstance(error, RuntimeError) and "new thread at interpreter shutdown" in str(error)
 
 
@@ -164,7 +163,7 @@ handlers.append(_after_exit_handlers)
 # hook for that moment. This is the one of `ThreadPoolExecutor`, and it fails once that has passed.
 try:
     vars(threading)["_register_atexit"](atexit.register, _stop_workers)
-except (KeyError, RuntimeError):
+except KeyError, RuntimeError:
     atexit.register(_stop_workers)
 
 

@@ -72,9 +72,8 @@ from ._host.sharing.aio import Connection, connect
 from ._worker import WorkerStoppedError
 
 if TYPE_CHECKING:
+    from collections.abc import Buffer
     from types import TracebackType
-
-    from typing_extensions import Buffer
 
 __all__ = [
     "Connection",

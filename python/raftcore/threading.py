@@ -41,9 +41,8 @@ from . import (
 from ._worker import is_executor_stopped, is_thread_refused, run_in_new_worker
 
 if TYPE_CHECKING:
+    from collections.abc import Buffer
     from types import TracebackType
-
-    from typing_extensions import Buffer
 
 __all__ = ["Node"]
 

@@ -344,13 +344,13 @@ def test_containers_from_the_collections_module_can_be_saved_but_not_proposed(pa
 
 @dataclass
 class Node:
-    parent: "Node | None"
-    children: "list[Node]"
+    parent: Node | None
+    children: list[Node]
 
 
 class ModelNode(pydantic.BaseModel):
-    parent: "ModelNode | None"
-    children: "list[ModelNode]"
+    parent: ModelNode | None
+    children: list[ModelNode]
 
 
 def test_the_digest_of_a_tree_with_parent_pointers_ignores_the_order_of_sets():

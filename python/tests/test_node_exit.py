@@ -63,7 +63,6 @@ def test_a_node_writes_compacts_and_closes_after_the_main_thread(output, storage
 
 
 @storages
-@pytest.mark.skipif((3, 12) <= sys.version_info < (3, 12, 3), reason="Python refuses the thread")
 def test_a_node_is_imported_and_started_after_the_main_thread(output, storage):
     apply = "lambda entry: asyncio.to_thread(int)"
     assert output(f"after_main(lambda: use(start({storage}, apply={apply})))") == "compacted True\n"

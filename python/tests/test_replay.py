@@ -104,9 +104,9 @@ def outcome(call):
     result."""
     try:
         return 0, call()
-    except (raft.InvalidMessage, raft.DecodeError):
+    except raft.InvalidMessage, raft.DecodeError:
         return 1, None
-    except (raft.ProposalDropped, raft.NotLeader):
+    except raft.ProposalDropped, raft.NotLeader:
         return 2, None
     except raft.ConfChangeRefused as error:
         # Code 3 means a usage error, and code 0 means that the call was accepted. A membership

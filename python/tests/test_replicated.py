@@ -98,15 +98,14 @@ def test_save_and_restore_preserve_exactly_the_objects_attributes():
 
 
 def test_only_subclasses_of_replicated_object_may_have_replicated_methods():
-    with pytest.raises((TypeError, RuntimeError)) as caught:
+    with pytest.raises(TypeError) as caught:
 
         class Plain:
             @raft.replicated
             def method(self):
                 pass
 
-    # Before Python 3.12, an exception from __set_name__ is wrapped in a RuntimeError.
-    assert "ReplicatedObject" in str(caught.value.__cause__ or caught.value)
+    assert "ReplicatedObject" in str(caught.value)
 
 
 def test_replicated_methods_are_awaitable_on_an_asyncio_host(tmp_path):

@@ -1,7 +1,6 @@
 """Tests which errors of `raftcore.sqlite` reject a command, and which stop the member."""
 
 import sqlite3
-import sys
 
 import pytest
 from sqlite_support import SCHEMA, SWITCH, sql, with_scripts
@@ -100,11 +99,8 @@ def test_an_error_that_one_member_could_have_alone_is_no_rejection(machine, temp
 
 def test_what_only_a_newer_python_refuses_is_no_rejection(machine):
     command = "result = db.execute('SELECT :name', [7]).fetchone()"
-    if sys.version_info < (3, 12):
-        assert apply(machine, command) == (7,)
-    else:
-        with pytest.raises((sqlite3.ProgrammingError, DeprecationWarning)):
-            apply(machine, command)
+    with pytest.raises(sqlite3.ProgrammingError):
+        apply(machine, command)
 
 
 @pytest.mark.parametrize(

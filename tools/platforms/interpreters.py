@@ -8,6 +8,9 @@ from pathlib import Path
 from commands import Failed, check
 from platforms import HERE, TOOLS, Platform
 
+VERSION = "3.14"
+"""The oldest Python that the package supports."""
+
 
 @dataclass(frozen=True)
 class Interpreter:
@@ -16,21 +19,15 @@ class Interpreter:
     is_free_threaded: bool = False
 
     @property
-    def version(self) -> str:
-        if self.platform.is_musl:
-            return "3.11"
-        return "3.14" if self.is_free_threaded else "3.13"
-
-    @property
     def abi(self) -> str:
         """The ABI tag in the file names of wheels."""
-        return "cp" + self.version.replace(".", "") + ("t" if self.is_free_threaded else "")
+        return "cp" + VERSION.replace(".", "") + ("t" if self.is_free_threaded else "")
 
     def pip(self, folder: Path) -> list[str]:
         """The pip command that installs packages for this interpreter into a folder."""
         command = [sys.executable, "-m", "pip", "install", "--no-deps", "--target", str(folder)]
         if not self.platform.is_here:
-            command += ["--only-binary=:all:", "--python-version", self.version, "--abi", self.abi,
+            command += ["--only-binary=:all:", "--python-version", VERSION, "--abi", self.abi,
                         "--platform", self.platform.wheels]
         return command
 
@@ -49,6 +46,6 @@ class Interpreter:
                 raise Failed("micromamba is missing; it is needed to install Python")
             package = "python-freethreading" if self.is_free_threaded else "python"
             check(["micromamba", "create", "--yes", "--platform", platform.conda,
-                   "--prefix", folder, "--channel", "conda-forge", f"{package}={self.version}"],
+                   "--prefix", folder, "--channel", "conda-forge", f"{package}={VERSION}"],
                   self.log, 20)
         return python

@@ -39,7 +39,7 @@ need_zig() {
             rm -rf "$tools/zig"
             python3 -m venv "$tools/zig" >&2 &&
                 "$tools/zig/bin/pip" install --quiet --disable-pip-version-check \
-                    cargo-zigbuild==0.24.1 ziglang==0.17.1 >&2
+                    cargo-zigbuild==0.25.1 ziglang==0.17.1 >&2
         ) 9>"$tools/lock" || fail "no cross compiler: pip cannot install ziglang"
     fi
     export PATH=$tools/zig/bin:$PATH

@@ -56,7 +56,7 @@ class Mark(NamedTuple):
     last_term: int = 0
 
     @classmethod
-    def read(cls, file: int) -> "Mark":
+    def read(cls, file: int) -> Mark:
         size = struct.calcsize(MARK_FORMAT)
         data = os.pread(file, size + 4, 0)
         if data[size:] != struct.pack(">I", zlib.crc32(data[:size])):

@@ -96,7 +96,7 @@ def read_secret(path: str) -> str:
     try:
         with open(path, encoding="ascii") as file:
             text = file.read(SECRET_MAX + 64).rstrip()
-    except (OSError, UnicodeDecodeError):
+    except OSError, UnicodeDecodeError:
         text = ""
     if not is_visible(text, SECRET_MAX):
         why = f"'{path}' does not hold 1 to 256 visible ASCII characters"

@@ -52,7 +52,7 @@ async def ask(node: Node, member: Member) -> web.Response:
                 found = await answer.read()
                 return web.Response(body=found, content_type="application/json")
             said = str(answer.status)
-    except (aiohttp.ClientError, TimeoutError, OSError):
+    except aiohttp.ClientError, TimeoutError, OSError:
         pass
     raise not_now(f"node {member.id} answers {said}")
 

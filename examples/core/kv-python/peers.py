@@ -89,7 +89,7 @@ class Peer:
                 why = "answers" if taken else f"answers {answer.status}: {text.strip()[:160]}"
                 self.note_reachable(taken, why)
                 return taken
-        except (aiohttp.ClientError, TimeoutError, OSError):
+        except aiohttp.ClientError, TimeoutError, OSError:
             self.note_reachable(False, "cannot be reached")
             return False
 

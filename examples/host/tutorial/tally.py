@@ -27,7 +27,7 @@ class Tally(raftcore.StateMachine):
 
 
 class Handler(BaseHTTPRequestHandler):
-    group: "raftcore.Group[Tally]"
+    group: raftcore.Group[Tally]
 
     # ANCHOR: calls
     def do_POST(self) -> None:

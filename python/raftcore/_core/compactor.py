@@ -12,9 +12,8 @@ from .._raftcore import ConfState, DurableStorage, Entry
 from .._worker import Worker
 
 if TYPE_CHECKING:
+    from collections.abc import Buffer
     from concurrent.futures import Future
-
-    from typing_extensions import Buffer
 
     from .._raftcore import AppliedConfChange, Config, RawNode, Snapshot
     from .node_log import NodeLog

@@ -10,9 +10,8 @@ from .._pieces import PIECE_BYTES, read_all, write_all
 # Do not import `typing` at run time: it is slow to import.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
+    from collections.abc import Buffer
     from types import TracebackType
-
-    from typing_extensions import Buffer
 
     from .._raftcore import Snapshot, _SnapshotReader, _SnapshotWriter
 

@@ -15,10 +15,10 @@ from typing import (
     Concatenate,
     Generic,
     Literal,
-    ParamSpec,
     Required,
     Self,
     TypedDict,
+    TypeVar,
     Unpack,
 )
 from uuid import UUID
@@ -36,8 +36,6 @@ from .state_machine import StateMachine, log_failure
 if TYPE_CHECKING:
     from types import TracebackType
 
-    from typing_extensions import TypeVar
-
     from .native import Group as _Group
     from .native import (
         GroupStatus,
@@ -49,17 +47,9 @@ if TYPE_CHECKING:
         _Writable,
     )
 
-    _Machine_co = TypeVar("_Machine_co", covariant=True, default=Any)
-else:
-    from typing import TypeVar
-
-    # `TypeVar` has no `default` in Python 3.11.
-    _Machine_co = TypeVar("_Machine_co", covariant=True)
-
+_Machine_co = TypeVar("_Machine_co", covariant=True, default=Any)
 _Command = TypeVar("_Command")
 _Machine = TypeVar("_Machine", bound=StateMachine)
-_Object = TypeVar("_Object", bound=ReplicatedObject)
-_Parameters = ParamSpec("_Parameters")
 _Result = TypeVar("_Result")
 
 
@@ -97,7 +87,7 @@ class _Options(TypedDict, total=False):
     members: Required[Mapping[int, str]]
 
 
-async def _in_thread(call: Callable[[Event], _Result]) -> _Result:
+async def _in_thread[Result](call: Callable[[Event], Result]) -> Result:
     """Run `call(stop)` in a thread. On cancellation, set `stop` and wait for `call` to return."""
     stop = Event()
     try:
@@ -130,9 +120,9 @@ async def restore_backup(
     return await _in_thread(partial(backups.restore, file, folder, id, members))
 
 
-def replicated(
-    method: Callable[Concatenate[_Object, _Parameters], _Result],
-) -> Callable[Concatenate[_Object, _Parameters], Awaitable[_Result]]:
+def replicated[Object: ReplicatedObject, **Parameters, Result](
+    method: Callable[Concatenate[Object, Parameters], Result],
+) -> Callable[Concatenate[Object, Parameters], Awaitable[Result]]:
     """The same decorator as `raftcore.replicated`, typed so that calls must be awaited."""
     untyped: Callable[..., Any] = method
     return _replicated(untyped)

@@ -166,9 +166,8 @@ class Host:
         memory_bytes: int | None = None,
         on_event: Callable[[HostEvent], object] | None = None,
     ) -> None:
-        # Collect the options from `locals()`, so that none can be forgotten. Iterate over a copy:
-        # under a debugger, Python 3.12 modifies the `locals()` dict during the iteration.
-        given = {name: value for name, value in locals().copy().items() if value is not None}
+        # Collect the options from `locals()`, so that none can be forgotten.
+        given = {name: value for name, value in locals().items() if value is not None}
         for name in ("self", "path", "id", "members", "on_event"):
             given.pop(name, None)
         # Import these modules before the host's threads start. If the process forked while such a

@@ -95,7 +95,7 @@ def uses_argument(function: Any) -> bool | None:
     if name in code.co_cellvars:
         return True
     for it, after in pairwise(dis.get_instructions(code)):
-        # From Python 3.13 on, one instruction can name two variables.
+        # One instruction can name two variables.
         loaded = it.argrepr.split(", ")
         is_compared = after.opname.endswith("_NONE") or after.argrepr == "None"
         if "LOAD_FAST" in it.opname and name in loaded and not is_compared:

@@ -1,15 +1,13 @@
 """Type stubs for the host's classes and functions that are implemented in Rust."""
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Buffer, Callable, Iterable, Mapping, Sequence
 from datetime import timedelta
 from os import PathLike
 from pathlib import Path
 from threading import Event
 from types import GenericAlias
-from typing import Any, ClassVar, Generic, Literal, Protocol, Self, final, type_check_only
+from typing import Any, ClassVar, Generic, Literal, Protocol, Self, TypeVar, final, type_check_only
 from uuid import UUID
-
-from typing_extensions import Buffer, TypeVar
 
 from .lead import LeaderWork
 from .typed.codec import Codec

@@ -14,12 +14,9 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Callable
     from inspect import Signature
-    from typing import Any, ParamSpec, Protocol, Self, TypeVar
+    from typing import Any, Protocol, Self
 
     from .native import At
-
-    _Parameters = ParamSpec("_Parameters")
-    _Result = TypeVar("_Result")
 
     class _Group(Protocol):
         """A blocking group or an asyncio group."""
@@ -66,7 +63,9 @@ class _Replicated:
         self._signature.bind(instance, *arguments, **named)
 
 
-def replicated(method: Callable[_Parameters, _Result]) -> Callable[_Parameters, _Result]:
+def replicated[**Parameters, Result](
+    method: Callable[Parameters, Result],
+) -> Callable[Parameters, Result]:
     """Decorate a method of a ReplicatedObject, so that all members run its calls in the same order.
 
     A call of the decorated method blocks, and returns the method's result. With `raftcore.aio`, the

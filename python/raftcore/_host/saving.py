@@ -19,10 +19,8 @@ from .native import _check_digest_is_wanted
 # Do not import `typing` at run time: it is slow to import.
 TYPE_CHECKING = False
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Buffer, Callable
     from typing import Any, BinaryIO, Protocol
-
-    from typing_extensions import Buffer
 
     from .native import _SnapshotInput, _SnapshotOutput
 

@@ -230,7 +230,7 @@ class SimCluster:
             node = self._node(member or self.leader())
             try:
                 position = node.propose(data) if node is not None else None
-            except (NotLeader, ProposalDropped):
+            except NotLeader, ProposalDropped:
                 position = None
             self._settle_all()
             return position
@@ -412,7 +412,7 @@ class SimCluster:
     def _step(self, node: RawNode, data: bytes) -> None:
         try:
             node.step(data)
-        except (ProposalDropped, NotLeader):
+        except ProposalDropped, NotLeader:
             pass
         except InvalidMessage as error:
             # Ignore a message from a non-member: a member's response may arrive after its removal.

@@ -98,8 +98,6 @@ def _run(task: tuple[Any, ...], seed: int, number: int) -> list[list[Any]]:
     )
     if done.returncode != 0:
         raise NotReplayed(done.stderr.decode(errors="replace"))
-    # The output is JSON because two threads run this function, and `ast.literal_eval` is not
-    # thread-safe in early releases of Python 3.11 (CPython issue 106905).
     rows: list[list[Any]] = json.loads(done.stdout.splitlines()[-1])
     return rows
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from .. import (
     Compacted,
@@ -17,17 +16,15 @@ from .. import (
     Unavailable,
 )
 
-_Own = TypeVar("_Own", bound=Storage)
-
 VOTERS = (1, 2, 3)
 EVERYTHING = 2**63
 
 
-def check_storage(
-    make: Callable[[ConfState], _Own],
-    persist: Callable[[_Own, Ready], None],
+def check_storage[Own: Storage](
+    make: Callable[[ConfState], Own],
+    persist: Callable[[Own, Ready], None],
     *,
-    reopen: Callable[[_Own], _Own] | None = None,
+    reopen: Callable[[Own], Own] | None = None,
 ) -> None:
     """Raise AssertionError unless your storage behaves like the core's MemoryStorage.
 
@@ -40,11 +37,11 @@ def check_storage(
 
 
 class _Check:
-    def __init__(
+    def __init__[Own: Storage](
         self,
-        make: Callable[[ConfState], _Own],
-        persist: Callable[[_Own, Ready], None],
-        reopen: Callable[[_Own], _Own] | None,
+        make: Callable[[ConfState], Own],
+        persist: Callable[[Own, Ready], None],
+        reopen: Callable[[Own], Own] | None,
     ) -> None:
         members = ConfState(VOTERS)
         self.own: Storage = make(members)

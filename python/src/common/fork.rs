@@ -2,9 +2,9 @@
 //!
 //! A forked child has only the thread that called `fork`, so a lock that another thread held stays
 //! locked. This is harmless for the locks of raftcore's objects, because the child refuses to use
-//! those objects. But threads also take two global locks without holding the GIL: a PyO3 lock when
-//! they drop a reference, and an interpreter lock when they create a thread state. Such code runs
-//! inside [`without_fork`], and a fork waits until no thread is inside that function.
+//! those objects. But a thread that drops a reference without holding the GIL takes a global lock
+//! of PyO3. Such code runs inside [`without_fork`], and a fork waits until no thread is inside that
+//! function.
 
 use std::cell::Cell;
 use std::mem::ManuallyDrop;
@@ -18,10 +18,9 @@ pub(crate) use raftcore_log::this_process;
 use super::errors::plain;
 
 /// The longest time that a fork waits for other threads to leave [`without_fork`]. The wait keeps
-/// the child from inheriting a held global lock of PyO3 or of the interpreter. Only two
-/// things keep a thread in that function for this long: running a Python destructor, or waiting for
-/// the GIL under tracemalloc. In both cases the thread holds neither of those two locks. So the
-/// fork can safely go ahead after the timeout.
+/// the child from inheriting PyO3's lock while it is held. Only a Python destructor keeps a thread
+/// in that function for this long, and the thread does not hold the lock then. So the fork can
+/// safely go ahead after the timeout.
 const SECTION_TIMEOUT: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_micros(50);
 
@@ -47,7 +46,7 @@ pub(crate) fn check_process(process: u32, object: &str) -> PyResult<()> {
 }
 
 /// Runs a short critical section, during which no other thread can fork.
-pub(crate) fn without_fork<T>(act: impl FnOnce() -> T) -> T {
+fn without_fork<T>(act: impl FnOnce() -> T) -> T {
     struct Section;
 
     impl Drop for Section {

@@ -6,6 +6,5 @@ pub(crate) mod enums;
 pub(crate) mod errors;
 pub(crate) mod fork;
 pub(crate) mod lazy;
-pub(crate) mod parking;
 #[macro_use]
 pub(crate) mod value;

@@ -7,8 +7,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use pyo3::prelude::*;
 use raftcore::{Event, Level, Observer, RepeatFilter};
 
-use crate::common::parking::ParkAtExit;
-
 /// The log lines of one node that are queued for Python's `logging`.
 #[derive(Default)]
 pub(crate) struct Lines {
@@ -60,7 +58,6 @@ pub(crate) fn warn_of_storage(py: Python<'_>, warning: Option<impl ToString>) {
 
 /// Logs lines about a node or a folder. The caller holds no lock.
 pub(crate) fn log_lines(py: Python<'_>, source: &str, lines: &[(Level, String)]) {
-    let _parking = ParkAtExit::new();
     if let Err(error) = try_log(py, source, lines) {
         // Report an exception from a logging handler as unraisable, so that it does not fail the
         // raftcore call that logged the line.

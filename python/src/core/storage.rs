@@ -19,7 +19,6 @@ use super::ready::{Ready, StorageAppend};
 use super::{snapshot, values};
 use crate::common::buffer::Blob;
 use crate::common::errors::{Raised, exception, guarded, raise_storage};
-use crate::common::parking::ParkAtExit;
 use crate::common::value::Many;
 
 /// A Raft log in memory. An application that keeps its own log on disk copies that log into a
@@ -317,7 +316,6 @@ impl Callbacks {
         arguments: &[u64],
         read: impl FnOnce(&Bound<'_, PyAny>) -> PyResult<T>,
     ) -> Result<T, StorageError> {
-        let _parking = ParkAtExit::new();
         Python::attach(|py| {
             let call = || {
                 let arguments = PyTuple::new(py, arguments)?;

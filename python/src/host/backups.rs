@@ -16,7 +16,6 @@ use super::shared::Shared;
 use super::{arguments, options};
 use crate::common::errors::plain as plain_error;
 use crate::common::fork::this_process;
-use crate::common::parking::ParkAtExit;
 
 const CHUNK_BYTES: usize = 1 << 18;
 
@@ -78,7 +77,6 @@ fn start<T: Send + 'static>(
 /// Serves I/O requests until the helper thread drops its stream. Propagates exceptions from the
 /// file and from signal handlers.
 fn serve(mut requests: Receiver<Request>, file: &Bound<'_, PyAny>) -> PyResult<()> {
-    let _parking = ParkAtExit::new();
     let (py, process) = (file.py(), this_process());
     loop {
         // A method of the Python file or a signal handler may have forked the process.

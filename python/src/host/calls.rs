@@ -13,7 +13,6 @@ use super::plain::Values;
 use super::shared::Shared;
 use crate::common::errors::exception;
 use crate::common::fork::{ForkSafe, this_process};
-use crate::common::parking::ParkAtExit;
 
 /// How often a blocking call checks for Ctrl-C.
 pub(super) const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
@@ -173,7 +172,6 @@ impl Caller {
         finish: impl FnOnce(Python<'_>, PyResult<T>) -> Returned + Send + 'static,
     ) -> Returned {
         self.check_process()?;
-        let _parking = ParkAtExit::new();
         let shared = Arc::clone(&self.shared);
         let finish = ForkSafe::new(finish);
         let outcome = move |answer: Result<T, Error>| -> Outcome {

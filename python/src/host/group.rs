@@ -14,7 +14,6 @@ use super::mailbox::{_Mailbox, Returned};
 use super::status::{GroupStatus, Verification};
 use super::{arguments, backups, upgrade};
 use crate::common::fork::ForkSafe;
-use crate::common::parking::ParkAtExit;
 
 /// The `timeout` argument of a call, still as a Python object.
 type Timeout<'a, 'py> = Option<&'a Bound<'py, PyAny>>;
@@ -300,7 +299,6 @@ impl Group {
         file: &Bound<'_, PyAny>,
         timeout: Timeout<'_, '_>,
     ) -> Returned {
-        let _parking = ParkAtExit::new();
         let module = this.py().import("raftcore._host.backups")?;
         Ok(module.call_method1("backup", (this, file, timeout))?.unbind())
     }

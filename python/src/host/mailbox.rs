@@ -13,7 +13,6 @@ use pyo3::prelude::*;
 use super::context::call_back;
 use super::guards::lock;
 use crate::common::fork::{ForkSafe, this_process};
-use crate::common::parking::ParkAtExit;
 
 /// The return value or exception of a call.
 pub(super) type Returned = PyResult<Py<PyAny>>;
@@ -110,7 +109,6 @@ impl _Mailbox {
         let _ = self.sockets.as_ref().map(|sockets| (&sockets.1).read(&mut [0; 64]));
         // Take the queue and unlock it, so that host threads can keep adding results.
         let answers = std::mem::take(&mut *lock(&self.answers));
-        let _parking = ParkAtExit::new();
         let mut delivered = Ok(());
         for (future, outcome) in answers {
             delivered = delivered.and(complete(future.into_inner(py).bind(py), outcome));

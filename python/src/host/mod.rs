@@ -103,7 +103,7 @@ impl _Host {
         binding::use_own_callbacks(&mut all);
         binding::wrap_single_thread(&mut all, thread::run_single);
         thread::adopt_stack_size(py)?;
-        thread::admit_threads(py);
+        thread::admit_threads();
         let on_event = ForkSafe::new((on_event, Holder::new()));
         all.on_event = Some(Arc::new(move |event: &Event| tell(&on_event.0, event)));
         let opened = wait_for(py, move || Host::open(path, &all))?;

@@ -158,7 +158,7 @@ impl _Simulation {
         let mut setup = Setup::<()>::new(arguments::number("seed", seed)?);
         setup.members = arguments::number("members", members)?;
         thread::adopt_stack_size(seed.py())?;
-        thread::admit_threads(seed.py());
+        thread::admit_threads();
         let make = ForkSafe::new(make);
         let start = move |member| Tested::start(&make, member);
         let made = wait_for(seed.py(), move || Simulation::of_subjects(&setup, start))?;

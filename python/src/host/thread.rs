@@ -9,7 +9,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::io;
-use std::sync::atomic::{AtomicBool, AtomicPtr, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use pyo3::ffi;
 use pyo3::prelude::*;
@@ -18,8 +18,7 @@ use raftcore_host::binding;
 use super::guards::enter;
 use super::holders::let_python_clear_globals;
 use crate::common::enums::interpreter;
-use crate::common::fork::{this_process, wait_for_sections, without_fork};
-use crate::common::parking::ParkAtExit;
+use crate::common::fork::{this_process, wait_for_sections};
 
 /// Whether a pool thread can keep its Python thread state until the thread exits. A Rust
 /// thread-local destructor then frees the state, which Python must look up under a pthread key.
@@ -27,18 +26,11 @@ use crate::common::parking::ParkAtExit;
 /// cleared. Windows is also unsuitable because it holds the process-wide loader lock during such
 /// destructors.
 const CAN_KEEP: bool = cfg!(all(target_os = "linux", target_env = "gnu"));
-const PYTHON_3_12: std::ffi::c_ulong = 0x030c_0000;
 /// The id of the main interpreter, to which host threads attach.
 const MAIN: i64 = 0;
 
 /// Whether the interpreter is about to shut down.
 static IS_ENDING: AtomicBool = AtomicBool::new(false);
-/// On Python 3.11, the main interpreter. On later versions, null. If the pointer is set,
-/// `NewState::attach` creates thread states for that interpreter inside [`without_fork`]. The
-/// reason is that Python holds a lock while it creates a thread state. On 3.11, a child forked at
-/// that moment would wait for the lock forever. Later versions reset the lock in the child, or hold
-/// it across the fork.
-static DELAYS_FORKS: AtomicPtr<ffi::PyInterpreterState> = AtomicPtr::new(std::ptr::null_mut());
 
 thread_local! {
     static KEPT: RefCell<Option<Kept>> = const { RefCell::new(None) };
@@ -74,12 +66,7 @@ pub(super) fn adopt_stack_size(py: Python<'_>) -> PyResult<()> {
 
 /// Allows host threads to attach to the interpreter (take the GIL). [`_before_exit`] forbids that
 /// at exit, but a later exit handler may still open a host, so this function lifts the ban.
-pub(super) fn admit_threads(py: Python<'_>) {
-    // SAFETY: this thread is attached to the interpreter, and `Py_Version` is a constant.
-    let (state, version) = unsafe { (ffi::PyInterpreterState_Get(), ffi::Py_Version) };
-    if version < PYTHON_3_12 && interpreter(py) == MAIN {
-        DELAYS_FORKS.store(state, Ordering::SeqCst);
-    }
+pub(super) fn admit_threads() {
     IS_ENDING.store(false, Ordering::SeqCst);
 }
 
@@ -102,7 +89,7 @@ pub(crate) fn _before_exit(py: Python<'_>) -> PyResult<()> {
 /// Fails if the Python interpreter has shut down.
 pub(super) fn attach<T>(act: impl FnOnce(Python<'_>) -> T) -> io::Result<T> {
     let ended = || io::Error::other("the Python interpreter has shut down");
-    let (_inside, _parking) = (enter(), ParkAtExit::new());
+    let _inside = enter();
     // SAFETY: any thread may call this function, even without the GIL.
     let has_state = unsafe { !ffi::PyGILState_GetThisThreadState().is_null() };
     let is_kept = KEPT.try_with(|kept| kept.borrow().is_some()) == Ok(true);
@@ -114,7 +101,7 @@ pub(super) fn attach<T>(act: impl FnOnce(Python<'_>) -> T) -> io::Result<T> {
     if has_ended() {
         return Err(ended());
     }
-    let _attached = if has_state { None } else { Some(NewState::attach().ok_or_else(ended)?) };
+    let _attached = (!has_state).then(NewState::attach);
     let process = this_process();
     let result = Python::try_attach(act);
     if process != this_process() {
@@ -143,26 +130,11 @@ fn end_child() {
 struct NewState;
 
 impl NewState {
-    /// Creates a Python thread state for this thread, and attaches it. Returns `None` if the
-    /// interpreter has shut down.
-    fn attach() -> Option<Self> {
-        let interpreter = DELAYS_FORKS.load(Ordering::SeqCst);
-        if interpreter.is_null() {
-            // SAFETY: the caller has checked that the interpreter is running.
-            unsafe { ffi::PyGILState_Ensure() };
-            return Some(Self);
-        }
-        // Create the thread state with `PyThreadState_New`, which does not take the GIL.
-        // `PyGILState_Ensure` could deadlock: it would wait for the GIL inside `without_fork`,
-        // while a forking thread holds the GIL and waits for `without_fork` to end.
-        // SAFETY: the interpreter is running, and `PyThreadState_New` needs no attached thread.
-        let make = || (!has_ended()).then(|| unsafe { ffi::PyThreadState_New(interpreter) });
-        let state = without_fork(make);
-        let state = state.filter(|state| !state.is_null())?;
-        // SAFETY: `state` belongs to this thread, and this thread is not attached to the
-        // interpreter yet.
-        unsafe { ffi::PyEval_RestoreThread(state) };
-        Some(Self)
+    /// Creates a Python thread state for this thread, and attaches it.
+    fn attach() -> Self {
+        // SAFETY: the caller has checked that the interpreter is running.
+        unsafe { ffi::PyGILState_Ensure() };
+        Self
     }
 }
 
@@ -187,7 +159,6 @@ impl Drop for Kept {
     fn drop(&mut self) {
         // At shutdown the interpreter frees all thread states itself.
         if !has_ended() {
-            let _parking = ParkAtExit::new();
             // SAFETY: this thread owns the thread state, and is not attached because it is exiting.
             unsafe {
                 ffi::PyEval_RestoreThread(self.0);

@@ -31,7 +31,7 @@ import unittest
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import ExitStack, closing, suppress
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 PATIENCE_SECONDS = 300
 """How long a test waits before it assumes a hang. No test has a shorter deadline."""
@@ -40,7 +40,6 @@ OWN_NETWORK += ["sh", "-c", 'ip link set lo up && exec "$@"', "-"]
 RETRYABLE = re.compile("not accepted|the outcome is unknown")
 """Matches the host's error messages after which a client should retry."""
 
-T = TypeVar("T")
 Name = int | str
 
 # Held while `free_port` probes ports: a child process that started meanwhile would inherit the
@@ -48,7 +47,7 @@ Name = int | str
 _probing = threading.Lock()
 
 
-def wait_until(what: str, condition: Callable[[], T | None]) -> T:
+def wait_until[T](what: str, condition: Callable[[], T | None]) -> T:
     """Calls `condition` repeatedly, and returns its first truthy result."""
     began = time.monotonic()
     while not (result := condition()):

@@ -127,7 +127,7 @@ class Sharing:
                     received.clear()
                     reply = self._requests.reply_to(request, link)
                     link.sendall(wire.frame(reply), sockets.NO_SIGNAL)
-        except (OSError, DecodeError):
+        except OSError, DecodeError:
             pass  # The client has vanished, or has sent garbage.
         finally:
             self._drop(link)

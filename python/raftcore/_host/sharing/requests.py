@@ -113,7 +113,7 @@ def _check_command(kind: Any, command: Any) -> None:
     try:
         name, arguments, named = command
         method = getattr(kind, name, None)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise TypeError("a command of a ReplicatedObject must be (name, args, kwargs)") from None
     if not isinstance(method, _Replicated):
         raise UsageError(f"{kind.__qualname__} has no replicated method {name!r}")

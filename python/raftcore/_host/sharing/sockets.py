@@ -56,7 +56,7 @@ def listen(path: str) -> socket.socket:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             _remove_dead_socket(path)
-        except (BlockingIOError, FileExistsError):
+        except BlockingIOError, FileExistsError:
             raise StoppedError(f"{path} is in use: stop its owner, or use another path") from None
         listener = on_failure.enter_context(new_socket())
         listener.bind(path)
@@ -74,7 +74,7 @@ def _remove_dead_socket(path: str) -> None:
     with new_socket() as probe:
         try:
             probe.connect(path)
-        except (ConnectionRefusedError, FileNotFoundError):
+        except ConnectionRefusedError, FileNotFoundError:
             Path(path).unlink(missing_ok=True)
         else:
             raise FileExistsError(path)

@@ -11,7 +11,7 @@ from decimal import Decimal
 from enum import Enum
 from functools import cached_property
 from types import MemberDescriptorType
-from typing import Any, TypeVar
+from typing import Any
 from uuid import UUID
 
 _SIMPLE = frozenset({type(None), bool, int, float, str, bytes})
@@ -20,8 +20,6 @@ _CONTAINERS = (list, tuple, dict, set, frozenset)
 
 #: A function that returns the attributes of a dataclass, Struct or model, and otherwise None.
 Attributes = Callable[[Any], dict[str, Any] | None]
-
-_Result = TypeVar("_Result")
 
 
 class _Results(dict[Any, Any]):
@@ -33,7 +31,7 @@ class _Results(dict[Any, Any]):
         return self.setdefault(kind, self._function(kind))
 
 
-def per_type(function: Callable[[Any], _Result]) -> Callable[[Any], _Result]:
+def per_type[Result](function: Callable[[Any], Result]) -> Callable[[Any], Result]:
     """Cache a function's result for each type. `functools.cache` is not used, because mypy's
     stubtest would fail on it."""
     return _Results(function).__getitem__

@@ -103,7 +103,7 @@ def _without_defaults(value: Any, plain: Any) -> Any:
             pairs = zip(plain, value.values(), strict=False)
             return {key: _without_defaults(part, plain[key]) for key, part in pairs}
         is_sequence = not is_dict and issubclass(kind, (*_CONTAINERS, deque))
-        return list(map(_without_defaults, value, plain)) if is_sequence else plain
+        return list(map(_without_defaults, value, plain, strict=False)) if is_sequence else plain
     if getattr(value, "__pydantic_root_model__", False):
         return _without_defaults(value.root, plain)
     # The array of a tagged Struct begins with the tag.

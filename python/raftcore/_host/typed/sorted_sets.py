@@ -83,7 +83,7 @@ def _sorted(value: Any, plain: Any) -> Any:
         value = _as_array(value, record)[: len(plain)]
     if not issubclass(value.__class__, (*_CONTAINERS, deque)) or len(value) != len(plain):
         return plain
-    items = list(map(_sorted, value, plain))
+    items = list(map(_sorted, value, plain, strict=False))
     ordered = sorted_items(items) if isinstance(value, set | frozenset) else items
     return tuple(ordered) if plain.__class__ is tuple else ordered
 
@@ -93,7 +93,9 @@ def _sorted_dict(value: Any, plain: dict[Any, Any], record: Record | None) -> di
         if len(value) != len(plain):
             return plain
         # Keys keep their order of items, because 0.1.6 takes any other for an unknown field.
-        return dict(zip(plain, map(_sorted, value.values(), plain.values()), strict=True))
+        return dict(
+            zip(plain, map(_sorted, value.values(), plain.values(), strict=False), strict=True)
+        )
     names = {it.key: it.name for it in record.fields.values()} if record else {}
     return plain | {
         key: _sorted(getattr(value, names.get(key, str(key)), None), item)

@@ -26,7 +26,6 @@ use self::format::{Codec, MARK, UNPLAIN};
 use self::read::{Forms, Reader, Value};
 use self::write::{CodecOptions, Sharing, Writer};
 use crate::common::buffer::into_bytes;
-use crate::common::parking::ParkAtExit;
 
 /// The first host format version in which every member can decode all the encodings listed in
 /// [`Forms`].
@@ -122,7 +121,6 @@ impl Values {
         options: CodecOptions,
         value: &Bound<'_, PyAny>,
     ) -> PyResult<Vec<u8>> {
-        let _parking = self.has_codec().then(ParkAtExit::new);
         match raw(value) {
             Some(raw) => Ok(raw.to_vec()),
             None => {
