@@ -12,7 +12,7 @@
 #   CARGO_TARGET_DIR       in the environment: where cargo compiles, instead of the build folder
 #   RAFTCORE_RUST_TARGET   the target for cross-compiling, from `rustc --print target-list`
 #   RAFTCORE_INSTALL       whether `cmake --install` installs raftcore; a subproject defaults to off
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 4.4)
 foreach(_name version repository)
     file(STRINGS Cargo.toml _${_name} REGEX "^${_name} = " LIMIT_COUNT 1)
     string(REGEX REPLACE ".*\"(.*)\"" "\\1" _${_name} "${_${_name}}")

@@ -47,7 +47,7 @@ queue-c: lib-for-c ### build the job queue in C
 
 queue-cpp: lib-for-c ### build the job queue in C++
 	@mkdir -p target/queues
-	c++ -std=c++17 -Iinclude examples/host/queue.cpp $(LINK) -o target/queues/queue-cpp
+	c++ -std=c++23 -Iinclude examples/host/queue.cpp $(LINK) -o target/queues/queue-cpp
 
 queue-go: lib-for-go ### build the job queue in Go
 	$(call go_build,examples/host/queue-go,target/queues/queue-go)
@@ -63,7 +63,7 @@ kv-go: lib-for-go ### build the key-value service in Go, as target/kv-go/kv-go
 
 member: lib-for-c lib-for-go ### build the guide's member on the core in C and Go, in target/member
 	@mkdir -p target/member
-	cc -std=c99 -O2 -Wall -Wextra -Wpedantic -Werror -Iinclude examples/core/member/member.c \
+	cc -std=c23 -O2 -Wall -Wextra -Wpedantic -Werror -Iinclude examples/core/member/member.c \
 		$(LINK) -o target/member/member-c
 	$(call go_build,examples/core/member/go,target/member/member-go)
 

@@ -30,7 +30,7 @@ def static_library() -> list[str]:
 
 def compile_c(path: Path, *arguments: str) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
-    run("cc", "-O2", "-std=c11", "-Wall", "-Wextra", "-Werror", "-pedantic", "-Iinclude",
+    run("cc", "-O2", "-std=c23", "-Wall", "-Wextra", "-Werror", "-pedantic", "-Iinclude",
         "-o", str(path), *arguments)
 
 

@@ -40,10 +40,10 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@e797f83bcb11b83ae66e0230d6156d7c80228e7c # v6.0.0
         with:
-          python-version: "3.13"
+          python-version: "3.15"
       - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
         with:
-          go-version-file: bindings/go/go.mod
+          go-version-file: examples/go.work
           cache: false
       - name: Let tests mount small file systems in a namespace of their own
         if: runner.os == 'Linux'
@@ -51,6 +51,7 @@ jobs:
       - run: rustup toolchain install --profile minimal "$RUST" && rustup default "$RUST"
         env:
           RUST: ${{ matrix.rust }}
+      - run: pip install cmake==4.4.4
       - run: python tools/platforms/run --here
       - run: tools/platforms/package dist
         if: always()
@@ -69,7 +70,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
         with:
-          go-version-file: bindings/go/go.mod
+          go-version-file: examples/go.work
           cache: false
       - name: Let tests mount small file systems in a namespace of their own
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0

@@ -36,17 +36,23 @@ jobs:
           fetch-depth: 0 # the tests take the releases from git's history
       - uses: actions/setup-python@e797f83bcb11b83ae66e0230d6156d7c80228e7c # v6.0.0
         with:
-          python-version: "3.11"
+          python-version: "3.15"
       - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
         with:
-          go-version-file: bindings/go/go.mod
+          go-version-file: examples/go.work
           cache: false
       - name: Let tests mount small file systems in a namespace of their own
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - name: Get CMake, and the runner's newest GCC, which knows C23
+        run: |
+          pip install cmake==4.4.4
+          for name in cc:gcc gcc:gcc c++:g++ g++:g++; do
+            sudo ln -sf "/usr/bin/${name#*:}-14" "/usr/local/bin/${name%:*}"
+          done
       # The version is fixed, because each release of clippy has new lints.
       - run: |
-          rustup toolchain install 1.95.0 --profile minimal --component clippy,rustfmt,rust-src
-          rustup default 1.95.0
+          rustup toolchain install 1.100.1 --profile minimal --component clippy,rustfmt,rust-src
+          rustup default 1.100.1
       - run: ${{ matrix.command }}
       - uses: actions/upload-artifact@330a01c490aca151604b8cf639adc76d48f6c5d4 # v5.0.0
         if: failure()

@@ -96,7 +96,7 @@ impl Member {
         let Some(mut ready) = self.node.ready()? else { return Ok(None) };
 
         // 1. Send `messages`. They need not wait for the disk.
-        let mut sent: Vec<Message> = ready.messages.drain(..).collect();
+        let mut sent = std::mem::take(&mut ready.messages);
 
         // 2. Write the snapshot, the entries and the hard state to disk, and sync if `must_sync` is
         //    set. Then add them to the node's storage. This example has no disk, so it only updates

@@ -177,8 +177,8 @@ impl World {
                 self.invariants.membership.found(0, first, entries);
             }
         }
-        for slot in 0..count {
-            self.hosts[slot].founds = true;
+        for host in &mut self.hosts[..count] {
+            host.founds = true;
         }
         for slot in 0..count {
             self.boot(slot);

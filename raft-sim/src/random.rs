@@ -58,13 +58,10 @@ pub(crate) const fn mix(hash: u64, value: u64) -> u64 {
 /// Adds bytes to a hash, their length included.
 pub(crate) fn mix_bytes(hash: u64, bytes: &[u8]) -> u64 {
     let mut hash = mix(hash, bytes.len() as u64);
-    let mut chunks = bytes.chunks_exact(8);
-    for chunk in &mut chunks {
-        let mut word = [0; 8];
-        word.copy_from_slice(chunk);
+    let (words, rest) = bytes.as_chunks();
+    for &word in words {
         hash = mix(hash, u64::from_le_bytes(word));
     }
-    let rest = chunks.remainder();
     let mut word = [0; 8];
     word[..rest.len()].copy_from_slice(rest);
     mix(hash, u64::from_le_bytes(word))

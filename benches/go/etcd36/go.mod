@@ -1,6 +1,6 @@
 module github.com/raftcore/raftcore/benches/go/etcd36
 
-go 1.24
+go 1.27.0
 
 require (
 	github.com/raftcore/raftcore/benches/go/harness v0.0.0

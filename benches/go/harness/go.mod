@@ -1,3 +1,3 @@
 module github.com/raftcore/raftcore/benches/go/harness
 
-go 1.24
+go 1.27.0

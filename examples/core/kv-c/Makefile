@@ -6,7 +6,7 @@ RAFTCORE_LIBS ?= $(shell pkg-config --libs raftcore)
 BUILD ?= build
 CC ?= cc
 CFLAGS ?= -O2 -g
-override CFLAGS += -std=c99 -D_POSIX_C_SOURCE=200809L -Wall -Wextra -Wpedantic -Werror -MMD -MP
+override CFLAGS += -std=c23 -D_POSIX_C_SOURCE=200809L -Wall -Wextra -Wpedantic -Werror -MMD -MP
 override CPPFLAGS += $(RAFTCORE_CFLAGS) $(shell pkg-config --cflags libevent sqlite3)
 LIBS = $(RAFTCORE_LIBS) $(shell pkg-config --libs libevent sqlite3)
 

@@ -1,5 +1,5 @@
 module github.com/raftcore/raftcore/examples/host/store-go
 
-go 1.26
+go 1.27.0
 
 require github.com/raftcore/raftcore/bindings/go v0.1.9

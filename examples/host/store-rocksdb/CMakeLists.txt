@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 4.4)
 project(store-rocksdb LANGUAGES CXX)
 
 find_package(raftcore 0.1.5 REQUIRED)
@@ -6,7 +6,7 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(rocksdb REQUIRED IMPORTED_TARGET rocksdb) # in Debian: librocksdb-dev
 
 add_library(state_machine STATIC store.cpp)
-target_compile_features(state_machine PUBLIC cxx_std_17)
+target_compile_features(state_machine PUBLIC cxx_std_23)
 target_link_libraries(state_machine PUBLIC raftcore::raftcore PkgConfig::rocksdb)
 
 add_executable(store main.cpp)

@@ -207,6 +207,6 @@ mod tests {
         assert_eq!(status, status::RAFTCORE_ERR_PANIC);
         let text = error.text();
         assert!(text.contains("seven") && text.contains("error.rs:"), "{text}");
-        assert_eq!(guard!(else 7, { if true { panic!("again") } else { 8 } }), 7);
+        assert_eq!(guard!(else 7, { panic!("again") }), 7);
     }
 }

@@ -21,8 +21,8 @@ fn with_an_unfinished_write() -> Cluster {
     drop(folder);
     let file = cluster.path(1).join("0000000001.log");
     let mut bytes = fs::read(&file).unwrap();
-    let is_in_record = |sector: &&mut [u8]| sector[100..400] == [b'x'; 300];
-    bytes.chunks_exact_mut(512).rfind(is_in_record).unwrap().fill(0);
+    let is_in_record = |sector: &&mut [u8; 512]| sector[100..400] == [b'x'; 300];
+    bytes.as_chunks_mut().0.iter_mut().rfind(is_in_record).unwrap().fill(0);
     fs::write(file, bytes).unwrap();
     cluster
 }

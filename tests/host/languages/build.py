@@ -26,9 +26,9 @@ COMMANDS = {
     # `--workspace` reuses the dependencies that `cargo test` has already compiled.
     "rust": "cargo build --locked --quiet --workspace --example script-driver "
     '&& cp target/debug/examples/script-driver "$1"',
-    "c": f"cc -std=c99 -D_POSIX_C_SOURCE=200809L {STRICT} tests/host/languages/drivers/driver.c "
+    "c": f"cc -std=c23 -D_POSIX_C_SOURCE=200809L {STRICT} tests/host/languages/drivers/driver.c "
     f'{LIBRARY} -o "$1"',
-    "cpp": f'c++ -std=c++17 {STRICT} tests/host/languages/drivers/driver.cpp {LIBRARY} -o "$1"',
+    "cpp": f'c++ -std=c++23 {STRICT} tests/host/languages/drivers/driver.cpp {LIBRARY} -o "$1"',
     "go": 'eval "$(bindings/go/run env)" && cd tests/host/languages/drivers/go && '
     'test -z "$(gofmt -l .)" && go vet . && go build -tags raftcore_static -o "$1" .',
 }

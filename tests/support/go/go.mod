@@ -1,5 +1,5 @@
 module github.com/raftcore/raftcore/tests/support/go
 
-go 1.26
+go 1.27.0
 
 require github.com/anishathalye/porcupine v1.3.1

@@ -1,9 +1,9 @@
 module github.com/raftcore/raftcore/examples/core/member/go
 
-go 1.26
+go 1.27.0
 
 require (
 	github.com/raftcore/raftcore/bindings/go v0.1.9
 	go.etcd.io/raft/v3 v3.7.0
-	google.golang.org/protobuf v1.36.11
+	google.golang.org/protobuf v1.36.12
 )

@@ -112,7 +112,7 @@ fn seal(mut bytes: Vec<u8>) -> Vec<u8> {
     bytes
 }
 
-fn unseal(slot: &[u8]) -> Option<Take<'_>> {
+fn unseal(slot: &[u8; SLOT_BYTES]) -> Option<Take<'_>> {
     let (bytes, checksum) = slot.split_last_chunk()?;
     (crc32c::crc32c(bytes) == u32::from_le_bytes(*checksum)).then_some(Take(bytes))
 }
@@ -128,7 +128,7 @@ pub(crate) fn read_suspects(folder: &Path, start: u64) -> Option<Vec<(u64, Suspe
     // Ignore a read error. At worst some records are missed, and then no command is blamed for the
     // crash.
     let _ = file.take(MAX_FILE_BYTES).read_to_end(&mut bytes);
-    let mut slots = bytes.chunks_exact(SLOT_BYTES).map(unseal);
+    let mut slots = bytes.as_chunks().0.iter().map(unseal);
     if slots.next().flatten().and_then(|mut host| host.u64()) != Some(start) {
         return Some(Vec::new());
     }

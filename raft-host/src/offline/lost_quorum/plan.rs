@@ -177,7 +177,7 @@ pub(super) fn action(decision: &Decision, place: usize) -> RecoveryAction {
 
 fn step(decision: &Decision, surveys: &[Survey], place: usize) -> RecoveryStep {
     let member = |place: usize| &surveys[place].groups[&decision.group];
-    let best = Some(decision.best).filter(|_| decision.outcome != Outcome::LeftOut);
+    let best = (decision.outcome != Outcome::LeftOut).then_some(decision.best);
     RecoveryStep {
         group: decision.group,
         action: action(decision, place),

@@ -1,6 +1,6 @@
 module github.com/raftcore/raftcore/tests/host/examples/store-go
 
-go 1.26
+go 1.27.0
 
 require github.com/raftcore/raftcore/tests/support/go v0.0.0
 

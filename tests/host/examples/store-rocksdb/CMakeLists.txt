@@ -1,6 +1,6 @@
 # Builds examples/host/store-rocksdb with all warnings as errors, and links its program with
 # hold.cpp.
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 4.4)
 project(store-rocksdb-test LANGUAGES CXX)
 
 enable_testing()

@@ -1,6 +1,6 @@
 module github.com/raftcore/raftcore/tests/host/operations/orders-go
 
-go 1.26
+go 1.27.0
 
 require github.com/raftcore/raftcore/bindings/go v0.1.9
 

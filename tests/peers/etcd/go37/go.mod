@@ -1,6 +1,6 @@
 module github.com/raftcore/raftcore/tests/peers/etcd/go37
 
-go 1.26
+go 1.27.0
 
 require (
 	github.com/raftcore/raftcore/tests/peers/etcd/shared v0.0.0
