@@ -32,6 +32,7 @@ class Transport(Protocol):
         ...
 
 
+@runtime_checkable
 class SnapshotTransport(Transport, Protocol):
     """A transport that sends snapshots in its own way, for example as a stream.
 

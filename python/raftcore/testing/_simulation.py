@@ -7,7 +7,7 @@ import contextlib
 import gc
 import random
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
 
 from .._errors import NotAccepted, OutcomeUnknown, Rejected, StoppedError
 from .._host.native import _Simulation
@@ -19,6 +19,7 @@ from ._states import describe, describe_state, reorder_sets
 if TYPE_CHECKING:
     from .._host.native import Group
 
+_Machine = TypeVar("_Machine", bound=StateMachine)
 
 # The open simulations. They are closed at exit, because their threads must not outlive the
 # interpreter.
@@ -72,7 +73,7 @@ class _Observer:
         return describe_state(self.machine, self._digest)
 
 
-class Simulation[Machine: StateMachine]:
+class Simulation(Generic[_Machine]):
     """A group whose members are simulated hosts. They run the real host code, but use no ports,
     files or sleeps.
 
@@ -97,11 +98,11 @@ class Simulation[Machine: StateMachine]:
 
     def __init__(
         self,
-        machine: Callable[..., Machine],
+        machine: Callable[..., _Machine],
         *,
         seed: int = 0,
         members: int = 3,
-        digest: Callable[[Machine], object] | None = None,
+        digest: Callable[[_Machine], object] | None = None,
         pass_member: bool = False,
         replay: bool = True,
     ) -> None:
@@ -110,7 +111,7 @@ class Simulation[Machine: StateMachine]:
         self._digest = digest
         self._pass_member = pass_member
         self._replay = replay and not pass_member
-        self._machines: dict[int, Machine] = {}
+        self._machines: dict[int, _Machine] = {}
         self._history: dict[int, tuple[int, float, int, bytes | None, int]] = {}
         self._start_error: BaseException | None = None
         self._needs_check = True
@@ -141,16 +142,16 @@ class Simulation[Machine: StateMachine]:
             del machine
             gc.collect()
 
-    def group(self, member: int) -> Group[Machine]:
+    def group(self, member: int) -> Group[_Machine]:
         """Return a member's `Group` handle. Calls on the handle raise StoppedError after that
         member crashes or restarts."""
         self._needs_check = True
-        group: Group[Machine] = self._native.group(member, self)
+        group: Group[_Machine] = self._native.group(member, self)
         if isinstance(machine := self._machines.get(member), ReplicatedObject):
             machine._group = group
         return group
 
-    def machine(self, member: int) -> Machine:
+    def machine(self, member: int) -> _Machine:
         """Return a member's current state machine, for example to call its `replicated` methods."""
         self.group(member)
         return self._machines[member]
@@ -179,7 +180,7 @@ class Simulation[Machine: StateMachine]:
         """Restart a member with a new state machine. A running member is crashed first."""
         self._native.restart(member)
 
-    def run(self, steps: int, client: Callable[[Group[Machine], random.Random], object]) -> None:
+    def run(self, steps: int, client: Callable[[Group[_Machine], random.Random], object]) -> None:
         """Randomly isolate, heal, crash, snapshot and restart members, and then call `check`.
 
         After each of the `steps` random actions, `client` is called with a member's group and a
