@@ -52,15 +52,14 @@ func findLibrary(source string, env environment) (library, error) {
 		lib.files.add("internal/lib", source, isLicence),
 		lib.files.add("internal/capi", filepath.Join(source, "internal", "capi"), isLinkFile))
 	// The replacement has no clone around it, so the shared library needs no build tag there.
+	delete(lib.files, "internal/capi/link_clone.go")
 	const shared = "internal/capi/link_shared.go"
 	lib.files[shared] = bytes.Replace(lib.files[shared],
 		[]byte("//go:build raftcore_shared && "), []byte("//go:build "), 1)
 	return lib, err
 }
 
-func isLinkFile(name string) bool {
-	return strings.HasPrefix(name, "link_") && name != "link_clone.go"
-}
+func isLinkFile(name string) bool { return strings.HasPrefix(name, "link_") }
 
 const linkCarried = `//go:build %[1]s && %[2]s
 
