@@ -234,14 +234,10 @@ fn escaped(c: char) -> String {
     }
 }
 
-/// Whether a non-ASCII character is printed unescaped.
-///
-/// The standard library reveals whether a character is printable only through its debug escaping.
-/// This function puts a letter in front of the character, because combining marks are escaped only
-/// at the start of a string.
+/// Whether a non-ASCII character is printed unescaped. The standard library reveals that only
+/// through its debug escaping, which also escapes combining marks.
 fn is_printable(c: char) -> bool {
-    let pair: String = ['a', c].iter().collect();
-    pair.escape_debug().eq(pair.chars())
+    c.escape_debug().eq([c])
 }
 
 /// The parts of a Ready, for printing. Each non-empty part gets its own lines; a Ready with no

@@ -101,7 +101,7 @@ fn data_is_quoted_on_one_line() {
     check(&quoted(b"a\"b\\c'\n\t\r\x07\x08\x0c\x0b"), r#""a\"b\\c'\n\t\r\a\b\f\v""#);
     check(&quoted(b"\0\x01\x1f\x7f\xff\xe2\x82"), r#""\x00\x01\x1f\x7f\xff\xe2\x82""#);
     let text = "\u{e9}\u{80}\u{a0}\u{301}\u{ad}\u{2028}\u{fffd}\u{1f600}\u{e0001}";
-    let shown = "\"\u{e9}\\u0080\\u00a0\u{301}\\u00ad\\u2028\u{fffd}\u{1f600}\\U000e0001\"";
+    let shown = "\"\u{e9}\\u0080\\u00a0\\u0301\\u00ad\\u2028\u{fffd}\u{1f600}\\U000e0001\"";
     check(&quoted(text.as_bytes()), shown);
 }
 
