@@ -43,14 +43,20 @@ for fails in (1, 0) if sys.argv[1] == "2" else ():
     print('@{"fails": %d}' % fails)
 sys.stdin.read()
 """
+# It calls libc, because `os.pwritev` takes no flags in a Python that was built for an old glibc.
 TIMED_CALLS = """
-import os, timeit
+import ctypes, os, timeit
+RWF_DSYNC, RWF_APPEND = 0x02, 0x10
 file = os.open("log", os.O_CREAT | os.O_WRONLY)
+byte = ctypes.create_string_buffer(b"x")
+vector = (ctypes.c_size_t * 2)(ctypes.addressof(byte), 1)
+def write(flags):
+    assert ctypes.CDLL(None).pwritev2(file, vector, 1, ctypes.c_long(0), flags) == 1
 for call in (
     lambda: os.fsync(file),
     lambda: os.fdatasync(file),
-    lambda: os.pwritev(file, [b"x"], 0, os.RWF_DSYNC),
-    lambda: os.pwritev(file, [b"x"], 0, os.RWF_APPEND),
+    lambda: write(RWF_DSYNC),
+    lambda: write(RWF_APPEND),
 ):
     print(timeit.timeit(call, number=1))
 """

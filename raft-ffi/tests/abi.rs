@@ -257,10 +257,12 @@ fn every_public_core_function_has_a_c_export() {
     }
 }
 
-/// Returns `target/<profile>`, derived from the path of this test's executable,
-/// `target/<profile>/deps/abi-<hash>`.
+/// Returns `target/<profile>`, derived from the path of this test's executable. That is below
+/// `target/<profile>/build`, or with an older cargo in `target/<profile>/deps`.
 fn profile_folder() -> PathBuf {
-    std::env::current_exe().unwrap().ancestors().nth(2).unwrap().to_owned()
+    let test = std::env::current_exe().unwrap();
+    let below = test.ancestors().find(|it| it.ends_with("build") || it.ends_with("deps"));
+    below.unwrap().parent().unwrap().to_owned()
 }
 
 /// Builds the library with this test's profile, and returns its path. It gets the features that

@@ -1,6 +1,10 @@
 // Tests the host's C++ API: a state machine written as a class, call results, sessions, snapshots,
 // options and events.
+// GCC reports the deliberate mistakes of `mistaken` at the methods that it hides, in our header.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Woverloaded-virtual"
 #include "host.hpp"
+#pragma GCC diagnostic pop
 
 #include <mutex>
 #include <sstream>

@@ -22,10 +22,9 @@ def rust_libraries(*names: str) -> list[str]:
     build = ["cargo", "build", "--locked", "--quiet", "--workspace", "--message-format=json"]
     targets = ["--example", "shards", "--bin", "store-axum"]
     records = subprocess.check_output([*build, *targets], cwd=ROOT, text=True).splitlines()
-    files = {
-        record["target"]["name"]: Path(record["filenames"][0])
-        for record in map(json.loads, records)
-        if record["reason"] == "compiler-artifact" and "lib" in record["target"]["kind"]
-    }
-    crates = [f"--extern={name}={files[name]}" for name in names]
-    return [*crates, f"-Ldependency={files['serde'].parent}"]
+    built = [it for it in map(json.loads, records) if it["reason"] == "compiler-artifact"]
+    files = {it["target"]["name"]: it["filenames"] for it in built if "lib" in it["target"]["kind"]}
+    # cargo gives each crate a folder of its own.
+    folders = {Path(file).parent for it in built for file in it["filenames"]}
+    crates = [f"--extern={name}={file}" for name in names for file in files[name]]
+    return [*crates, *(f"-Ldependency={folder}" for folder in sorted(folders))]
