@@ -385,6 +385,24 @@ def test_without_source_a_nop_is_taken_neither_for_a_return_nor_for_its_absence(
     assert has_return(names["save"]) is answer
 
 
+@pytest.mark.parametrize(
+    ("body", "answer"),
+    [
+        ("self.jobs = state", True),
+        ("self.load(state, [] if self is None else self.jobs)", True),
+        ("if state is not None: raise ValueError", False),
+        ("self.is_new = state is None", False),
+        ("state = []; self.clear()", False),
+    ],
+)
+def test_only_a_load_that_is_no_check_for_none_uses_an_argument(body, answer):
+    from raftcore._host.bytecode import uses_argument
+
+    names = {}
+    exec(f"def restore(state, self):\n {body}\n", names)
+    assert uses_argument(names["restore"]) is answer
+
+
 def test_snapshots_keep_failing_after_only_the_source_file_was_corrected(host, tmp_path):
     file = tmp_path / "program.py"
     group = host.group(machine_from_file(file, " try:\n  list(self.jobs)\n finally:\n  print()"))

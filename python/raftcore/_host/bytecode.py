@@ -73,12 +73,14 @@ def _has_return(code: CodeType) -> bool | None:
     instructions = list(dis.get_instructions(code))
     returning: list[dis.Instruction] = []
     for before, it in pairwise(instructions):
-        if it.opname in ("RETURN_CONST", "NOP") and it.argval is None:
+        if it.opname == "NOP":
             returning.append(it)
-        elif it.opname.startswith("RETURN_"):
-            if it.is_jump_target or (before.opname, before.argval) != ("LOAD_CONST", None):
+        elif it.opname == "RETURN_VALUE":
+            if it.is_jump_target or not _loads_none(before):
                 return True
             returning += (before, it)
+    if all(it.opname == "NOP" for it in returning):  # The function never returns.
+        return False
     if any(not it.positions or it.positions.col_offset is None for it in returning):
         return None
     others = {it.positions for it in instructions if it not in returning}
@@ -95,9 +97,16 @@ def uses_argument(function: Any) -> bool | None:
     if name in code.co_cellvars:
         return True
     for it, after in pairwise(dis.get_instructions(code)):
-        # One instruction can name two variables.
-        loaded = it.argrepr.split(", ")
-        is_compared = after.opname.endswith("_NONE") or after.argrepr == "None"
-        if "LOAD_FAST" in it.opname and name in loaded and not is_compared:
+        if "LOAD_FAST" not in it.opname:
+            continue
+        # One instruction can name two variables. It loads the last, and loads or stores the first.
+        *first, last = it.argrepr.split(", ")
+        is_compared = after.opname.endswith("_NONE") or _loads_none(after)
+        if (name in first and it.opname.startswith("LOAD")) or (name == last and not is_compared):
             return True
     return False
+
+
+def _loads_none(instruction: dis.Instruction) -> bool:
+    """The instruction's name depends on the version of Python, but its argument does not."""
+    return instruction.argrepr == "None"
