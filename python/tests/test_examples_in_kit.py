@@ -4,8 +4,9 @@ import ast
 import re
 import sys
 from decimal import Decimal
+from importlib.machinery import SourceFileLoader
+from importlib.util import module_from_spec, spec_from_loader
 from pathlib import Path
-from types import ModuleType
 
 import pytest
 
@@ -85,7 +86,7 @@ def definitions_of(path, monkeypatch):
 
     tree = ast.parse(code_of(path))
     tree.body = [node for node in tree.body if is_definition(node)]
-    module = ModuleType("example")
+    module = module_from_spec(spec_from_loader("example", SourceFileLoader("example", str(path))))
     monkeypatch.setitem(sys.modules, "example", module)
     monkeypatch.syspath_prepend(path.parent)
     exec(compile(tree, path, "exec"), vars(module))
