@@ -74,6 +74,45 @@ rows = db.cursor().execute("SELECT grow(n) FROM t")
         group.propose(command)
 
 
+@pytest.mark.parametrize(
+    "handling",
+    [
+        "db.execute(select).fetchall()",
+        SWALLOWED.format("db.execute(select).fetchall()"),
+        SWALLOWED.format("list(db.execute(select))"),
+        WRAPPED.replace("sqlite3.Error", "Exception").format("list(db.execute(select))"),
+        WRAPPED.replace("sqlite3.Error", "Exception").format(
+            "list(sqlite3.Cursor(db).execute(select))"
+        ),
+    ],
+)
+def test_a_lack_of_memory_in_a_fetch_stops_the_member_without_a_rollback(group, handling):
+    # SQLite keeps the transaction, because the statement reads no table. raftcore does not watch
+    # this function, so its error looks like one of SQLite itself.
+    command = f"""
+def grow(n):
+    if n == 3: raise MemoryError
+sqlite3.Connection.create_function(db, "grow", 1, grow)
+select = "SELECT grow(column1) FROM (VALUES (1), (2), (3))"
+{handling}
+"""
+    with pytest.raises(raft.OutcomeUnknown, match=r"MemoryError|SQLite failed"):
+        group.propose(command)
+
+
+def test_a_read_gets_a_memory_error_from_a_fetch(group):
+    def grow(n):
+        if n == 2:
+            raise MemoryError
+
+    def read(machine):
+        machine.db.create_function("grow", 1, grow)
+        return machine.db.execute("SELECT grow(column1) FROM (VALUES (1), (2))").fetchall()
+
+    with pytest.raises(MemoryError):
+        group.read(read)
+
+
 EXHAUST = sql(f"INSERT INTO t (id) VALUES ({2**63 - 1})")
 OVERFLOW = "db.execute('INSERT INTO t (n) VALUES (1), (2)')"
 

@@ -10,6 +10,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 from weakref import WeakSet
 
+from .errors import hides_memory_error
+
 _ENDED = "Cannot operate on a closed cursor: fetch rows in the command or read that selects them"
 _ERRORS = (sqlite3.Error, MemoryError, OverflowError, UnicodeError)
 _next_row = sqlite3.Cursor.__next__
@@ -85,6 +87,11 @@ class GuardedCursor(sqlite3.Cursor):
                 raise
 
     def _raftcore_on_fetch_error(self, error: BaseException) -> None:
+        if hides_memory_error(error):
+            # The application must not take this for a mistake of its statement.
+            hidden = MemoryError()
+            self.connection._on_error(hidden, None, is_prepared=True)
+            raise hidden from error
         is_closed = isinstance(error, sqlite3.ProgrammingError)
         self.connection._on_error(error, None, is_prepared=not is_closed)
 

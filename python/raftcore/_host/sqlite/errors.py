@@ -100,4 +100,11 @@ def is_fault_of_machine(error: BaseException) -> bool:
     # A full-text index that the program has let differ from its content fails on all members.
     if _extended_code(error) == sqlite3.SQLITE_CORRUPT_VTAB:
         return False
-    return isinstance(error, MemoryError) or code(error) in _FAULT_OF_MACHINE
+    is_memory = isinstance(error, MemoryError) or hides_memory_error(error)
+    return is_memory or code(error) in _FAULT_OF_MACHINE
+
+
+def hides_memory_error(error: BaseException) -> bool:
+    """If SQLite runs out of memory in a fetch, Python 3.15 says only "cannot reset statement", and
+    gives neither a result code nor a cause."""
+    return isinstance(error, sqlite3.InternalError) and not hasattr(error, "sqlite_errorcode")
