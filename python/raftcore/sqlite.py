@@ -152,7 +152,7 @@ class Database(StateMachine):
         """Prepare `state_digest` without a commit. Return False if only `persist` can."""
         if self._raftcore_has_own_digest_or_commit():
             return False
-        self._raftcore_db._flush()
+        self._raftcore_db._in_transaction()  # Raises if a read has ended the transaction.
         return True
 
     def _raftcore_has_own_digest_or_commit(self) -> bool:

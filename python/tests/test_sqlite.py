@@ -7,7 +7,17 @@ import tracemalloc
 from contextlib import ExitStack
 
 import pytest
-from sqlite_support import SCHEMA, Scripted, committed, query, simulate, sql, started
+from sqlite_support import (
+    SCHEMA,
+    SWITCH,
+    Scripted,
+    committed,
+    query,
+    simulate,
+    sql,
+    started,
+    with_scripts,
+)
 
 import raftcore as raft
 from raftcore.testing import SimulationFailure
@@ -408,6 +418,20 @@ def test_virtual_tables_agree_under_faults(tmp_path, seed):
 
     with simulate(tmp_path, dict.fromkeys((1, 2, 3), Indexed), seed=seed) as simulation:
         simulation.run(40, client)
+
+
+@pytest.mark.parametrize("module", ["fts4", "fts5"])
+@pytest.mark.parametrize("before", [(), ("ANALYZE t",)], ids=str)
+def test_a_command_leaves_no_terms_in_memory(tmp_path, module, before):
+    schema = f"{SWITCH} {SCHEMA}\nCREATE VIRTUAL TABLE words USING {module}(text)"
+    search = "SELECT text FROM words WHERE words MATCH 'tea'"
+    with started(tmp_path, with_scripts(schema)) as group:
+        group.propose(sql(*before, "INSERT INTO words VALUES ('tea')"))
+        digest = group.read(Scripted.state_digest)
+        assert query(group, search) == [("tea",)]
+        assert group.propose(sql(search)) == [("tea",)]
+        group.snapshot()
+        assert group.read(Scripted.state_digest) == digest
 
 
 def test_the_kit_finds_the_command_that_differs(tmp_path):

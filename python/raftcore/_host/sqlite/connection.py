@@ -223,11 +223,6 @@ class GuardedConnection(CursorOwner):
         self._run("PRAGMA query_only = OFF", "COMMIT")
         self._begin(has_foreign_keys=has_foreign_keys)
 
-    def _flush(self) -> None:
-        """Make full-text tables write the terms that they keep in memory until a savepoint."""
-        with self._change(0):
-            pass
-
     def _abandon(self) -> None:
         """Undo all since the last commit. Nothing more can be written until `_begin`."""
         if self.in_transaction:
@@ -270,7 +265,9 @@ class GuardedConnection(CursorOwner):
             yield
             if self._has_new_schema and not self._failure:
                 self._check_schema()
-            self._in_transaction("RELEASE raft_mark")
+            # Full-text tables keep new terms in memory until a savepoint begins. A digest would
+            # miss those, and so would a search after a reload of the schema.
+            self._in_transaction("SAVEPOINT raft_flush", "RELEASE raft_mark")
         except Rejected as rejection:
             self._note_context(rejection)
             self._in_transaction("ROLLBACK TO raft_mark", "RELEASE raft_mark")

@@ -144,7 +144,6 @@ def _check_new_indexes(db: GuardedConnection) -> None:
     for rowid, name, definition in full_text.virtual_tables(db):
         if rowid in db._older_tables:
             continue
-        db._flush()
         if full_text.is_unfilled(db, name, _without_comments(definition)):
             index = full_text.quoted(name)
             raise sqlite3.IntegrityError(
