@@ -94,6 +94,51 @@ def test_a_rejected_command_changes_nothing_and_commits_nothing(group, tmp_path)
     assert committed(tmp_path / "db", "SELECT n FROM t") == [(1,), (2,)]
 
 
+@pytest.mark.parametrize(
+    "statements",
+    [
+        ["CREATE TABLE u (n DEFAULT (random()), m DEFAULT (date()))"],
+        ["CREATE TABLE u (n DEFAULT (random()))", "INSERT INTO u DEFAULT VALUES"],
+        ["ALTER TABLE child ADD COLUMN n DEFAULT (random())"],
+    ],
+    ids=str,
+)
+def test_a_refused_default_rejects_a_command_that_hides_errors(group, statements):
+    command = f"""
+for statement in {statements}:
+    try: db.execute(statement)
+    except sqlite3.Error: pass
+"""
+    with pytest.raises(raft.Rejected, match=r"^random\(\) can differ"):
+        group.propose(command)
+
+
+@pytest.mark.parametrize(
+    "definition",
+    ["(n CHECK (random()))", "(n CHECK (random()), m DEFAULT (date()))", "AS SELECT random()"],
+)
+def test_a_refused_function_outside_a_default_fails_only_its_statement(group, definition):
+    command = f"""
+try: db.execute("CREATE TABLE u {definition}")
+except sqlite3.Error as error: result = str(error)
+"""
+    assert group.propose(command).startswith("random() can differ")
+    assert query(group, "PRAGMA table_info(u)") == []
+
+
+def test_the_applications_own_authorizer_can_refuse_a_function(group):
+    def read(machine):
+        machine.db.set_authorizer(lambda action, *_: int(action == sqlite3.SQLITE_FUNCTION))
+        machine.db.execute("SELECT abs(1)")
+
+    with pytest.raises(sqlite3.OperationalError, match="not authorized to use function"):
+        group.read(read)
+
+
+def test_a_default_that_does_not_outlast_its_command_is_accepted(group):
+    group.propose(sql("CREATE TABLE u (n DEFAULT CURRENT_TIMESTAMP)", "DROP TABLE u"))
+
+
 @pytest.mark.parametrize(("command", "reason"), BAD_VALUES.items())
 def test_a_bad_value_changes_nothing_and_commits_earlier_commands(group, tmp_path, command, reason):
     before = group.read(Scripted.state_digest)
