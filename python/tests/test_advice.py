@@ -116,8 +116,15 @@ def test_a_migration_that_another_member_has_run_is_kept(tmp_path):
         assert trio.groups[1].verify().differing == ()
 
 
-def test_the_previous_program_cures_a_changed_function_of_an_index(tmp_path):
-    schema = "CREATE TABLE t (n); CREATE INDEX i ON t (norm(n))"
+# Since 3.53, SQLite reports no stale key of an index on an expression.
+REPORTED_INDEXES = ["(n) WHERE norm(n) = upper(n)"]
+if sqlite3.sqlite_version_info < (3, 53):
+    REPORTED_INDEXES.append("(norm(n))")
+
+
+@pytest.mark.parametrize("index", REPORTED_INDEXES)
+def test_the_previous_program_cures_a_changed_function_of_an_index(tmp_path, index):
+    schema = f"CREATE TABLE t (n); CREATE INDEX i ON t {index}"
     with started(tmp_path, with_function(str.lower, schema)) as group:
         group.propose(sql("INSERT INTO t VALUES ('Tea'), ('Milk')"))
     with (
@@ -127,6 +134,24 @@ def test_the_previous_program_cures_a_changed_function_of_an_index(tmp_path):
         group.propose(sql("UPDATE t SET n = 'Rum' WHERE rowid = 1"))
     with started(tmp_path, with_function(str.lower, schema)) as group:
         assert query(group, "SELECT n FROM t ORDER BY norm(n)") == [("Milk",), ("Rum",)]
+        assert query(group, "PRAGMA integrity_check") == [("ok",)]
+
+
+@pytest.mark.parametrize("kept", [str.lower, str.upper])
+def test_reindex_cures_an_index_that_was_written_with_a_changed_function(tmp_path, kept):
+    schema = "CREATE TABLE t (n); CREATE INDEX i ON t (norm(n))"
+    search = "SELECT n FROM t WHERE norm(n) IN (norm('Milk'), norm('Rum')) ORDER BY n"
+    with started(tmp_path, with_function(str.lower, schema)) as group:
+        group.propose(sql("INSERT INTO t VALUES ('Tea'), ('Milk')"))
+    with started(tmp_path, with_function(str.upper, schema)) as group:
+        group.propose(sql("INSERT INTO t VALUES ('Rum')"))
+        if sqlite3.sqlite_version_info >= (3, 53):
+            group.propose(sql("UPDATE t SET n = 'Gin' WHERE rowid = 1"))
+    with started(tmp_path, with_function(kept, schema)) as group:
+        assert len(query(group, search)) == 1
+        assert "missing from index i" in query(group, "PRAGMA integrity_check")[0][0]
+        group.propose(sql("REINDEX i"))
+        assert query(group, search) == [("Milk",), ("Rum",)]
         assert query(group, "PRAGMA integrity_check") == [("ok",)]
 
 
