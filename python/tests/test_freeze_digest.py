@@ -309,7 +309,10 @@ def test_older_program_may_use_the_name_for_something_else(tmp_path, caplog, kin
 
 
 def test_database_warns_and_keeps_its_own_copies(tmp_path, caplog):
-    with groups_of(tmp_path, freezing(Scripted, fail)(tmp_path / "db")) as (group,):
+    with (
+        freezing(Scripted, fail)(tmp_path / "db") as machine,
+        groups_of(tmp_path, machine) as (group,),
+    ):
         assert not group.verify(timeout=120).silent
     assert "freeze_digest is never called" in caplog.text and "on purpose" not in caplog.text
 
