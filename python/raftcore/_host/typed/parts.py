@@ -11,7 +11,7 @@ from decimal import Decimal
 from enum import Enum
 from functools import cached_property
 from types import MemberDescriptorType
-from typing import Any, Protocol
+from typing import Any
 from uuid import UUID
 
 _SIMPLE = frozenset({type(None), bool, int, float, str, bytes})
@@ -31,11 +31,7 @@ class _Results(dict[Any, Any]):
         return self.setdefault(kind, self._function(kind))
 
 
-class _Lookup[Result](Protocol):
-    def __call__(self, key: Any, /) -> Result: ...
-
-
-def per_type[Result](function: Callable[[Any], Result]) -> _Lookup[Result]:
+def per_type[Result](function: Callable[[Any], Result]) -> Callable[[Any], Result]:
     """Cache a function's result for each type. `functools.cache` is not used, because mypy's
     stubtest would fail on it."""
     return _Results(function).__getitem__
