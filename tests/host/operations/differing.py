@@ -340,6 +340,24 @@ class Sqlite(Orders):
         self.start(1, 2)
         self.expect_cure()
 
+    def test_backup_of_a_wrong_member_that_passed_a_stop_is_not_restored(self) -> None:
+        self.start(*HOSTS, bug="region", NO_CHECKS="1")
+        self.make_leader(3)
+        self.order(at=1)
+        self.cluster[3].call(f"close {self.cluster[3].call('order stray')}")
+        index = self.wait_for_stop(1, 2)
+        # The only backup is recent enough, but host 3 never had the ids that the clients got.
+        self.assertGreaterEqual(self.back_up_locally(3, STOP_STEPS), index - 1)
+        self.assertIn("Restore only the right member's backup", STOP_STEPS)
+        self.cluster.kill(1, 2)
+        for host in (1, 2):
+            self.tool("log", "skip", self.data(host), index, "--yes")
+        self.start(1, 2, bug="region")
+        self.assertGreaterEqual(self.back_up_locally(1), index)
+        self.restore(right=1)
+        self.cluster[1].call("delete stray")
+        self.expect_cure()
+
     def test_results_of_the_only_stopped_member_are_kept_in_its_copy(self) -> None:
         self.start(*HOSTS, bug="region", NO_CHECKS="1")
         self.make_leader(1)

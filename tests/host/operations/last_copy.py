@@ -1,6 +1,7 @@
 """Follows the advice to give up a folder where the wrong choice would lose acknowledged writes."""
 
 import shutil
+from pathlib import Path
 
 from advice import DAMAGE_HEADING, commands
 from cluster import LEDGER, Ledger, Write, ask
@@ -8,6 +9,8 @@ from processes import wait_until
 from support import REFUSED, ROOT
 
 SKIP_HEADING = "Members that disagree about a skip"
+MEMBERS_PAGE = (ROOT / "docs/src/host-members.md").read_text()
+DAMAGE_STEPS = MEMBERS_PAGE.partition(f"# {DAMAGE_HEADING}\n")[2].partition("\n#")[0]
 
 
 class LastCopy(Ledger):
@@ -21,6 +24,21 @@ class LastCopy(Ledger):
                 damaged = log.read().replace(key, key.upper())
                 log.seek(0)
                 log.write(damaged)
+
+    def back_up(self, host: int, option: str) -> tuple[int, Path]:
+        """Runs the backup with this option of the steps for damage. Returns its index and place."""
+        [command] = (it for it in commands(DAMAGE_STEPS, "backup") if option in it)
+        saved = self.folder / f"saved-{next(self.keys)}"
+        places = {"FOLDER": self.data(host), "NEW": saved}
+        [group] = self.json(*(places.get(word, word) for word in command.split()[1:]))["groups"]
+        return group["index"], saved
+
+    def restore(self, saved: Path) -> None:
+        for host in self.founders:
+            self.data(host).rename(self.folder / f"aside-{host}")
+        members = (word for member in self.members() for word in ("--member", member))
+        self.tool("restore", self.data(1), "--from", saved, "--id", 1, *members, "--yes")
+        self.start(*self.founders)
 
     def test_without_a_majority_the_side_with_the_highest_commit_survives_a_skip(self) -> None:
         self.found(1, 2, 3, program="tolerant")
@@ -92,17 +110,53 @@ class LastCopy(Ledger):
         self.found(1)
         [write, *_] = self.write(20)
         self.damage_log(1, write)
-        page = (ROOT / "docs/src/host-members.md").read_text()
-        [backup, _] = commands(page.partition(f"# {DAMAGE_HEADING}\n")[2], "backup")
-        saved = self.folder / "saved"
-        places = {"FOLDER": self.data(1), "NEW": saved}
-        self.must(*(places.get(word, word) for word in backup.split()))
+        # A backup lacks what is acknowledged after it, so the clients must be blocked first.
+        with self.load():
+            early, _ = self.back_up(1, "--local")
+            self.assertGreater(self.write(2)[-1].entry, early)
+        self.assertLess(DAMAGE_STEPS.index("block its clients"), DAMAGE_STEPS.index("--local"))
+        _, saved = self.back_up(1, "--local")
         self.cluster.stop(1)
         self.must("raftcore", "log", "check", self.data(1), code=REFUSED)
-        self.data(1).rename(self.folder / "aside")
-        [member] = self.members()
-        self.tool("restore", self.data(1), "--from", saved, "--id", 1, "--member", member, "--yes")
-        self.start(1)
+        self.restore(saved)
+        self.check()
+
+    def test_a_lone_member_keeps_its_folder_if_the_backup_has_replaced_the_damage(self) -> None:
+        self.found(1)
+        for later_writes in (0, 5):
+            self.tool("snapshot", self.data(1))
+            self.write(later_writes)
+            with max(self.data(1).glob("*.snapshot")).open("r+b") as snapshot:
+                damaged = snapshot.read().replace(b"key-", b"KEY-")
+                snapshot.seek(0)
+                snapshot.write(damaged)
+            self.back_up(1, "--local")
+            self.cluster.stop(1)
+            self.assertIn("If `log check` still reports damage", DAMAGE_STEPS)
+            self.tool("log", "check", self.data(1))
+            self.start(1)
+            self.check()
+
+    def test_a_later_snapshot_is_preferred_to_the_backup_of_a_damaged_host_that_lags(self) -> None:
+        self.found(1, 2, 3)
+        self.check()
+        self.cluster.stop(3)
+        self.write(20)
+        self.check()
+        self.tool("snapshot", self.data(1))
+        self.cluster.stop(1, 2)
+        self.start(3)
+        self.tool("alive", self.data(3))
+        for host in self.founders:
+            self.damage_log(host, self.acknowledged[0])
+        backups = [self.back_up(3, "--local")]
+        self.cluster.stop(3)
+        for host in self.founders:
+            self.must("raftcore", "log", "check", self.data(host), code=REFUSED)
+        self.assertIn("or its last snapshot a higher index", DAMAGE_STEPS)
+        backups.append(self.back_up(1, "--last-snapshot"))
+        self.assertLess(backups[0][0], backups[1][0])
+        self.restore(max(backups)[1])
         self.check()
 
     def test_lost_hosts_pass_their_intact_group_on_before_a_recovery(self) -> None:
