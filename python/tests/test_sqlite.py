@@ -4,7 +4,7 @@ import io
 import sqlite3
 import threading
 import tracemalloc
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 
 import pytest
 from sqlite_support import (
@@ -12,6 +12,7 @@ from sqlite_support import (
     SWITCH,
     Scripted,
     committed,
+    members,
     query,
     simulate,
     sql,
@@ -61,8 +62,6 @@ REFUSED = {
     sql("SELECT CURRENT_TIMESTAMP"): "pass `at.time`",
 }
 REJECTED = {
-    sql("CREATE TABLE u (n DEFAULT CURRENT_TIMESTAMP)"): "pass `at.time`",
-    sql("CREATE TABLE u (n DEFAULT (1 + random()))"): "pass `at.time`",
     sql("CREATE TABLE u (n REFERENCES t DEFERRABLE INITIALLY DEFERRED)"): (
         # The text is a replicated result, so all releases must give the same.
         "^many commands share a transaction: remove INITIALLY DEFERRED$"
@@ -94,49 +93,38 @@ def test_a_rejected_command_changes_nothing_and_commits_nothing(group, tmp_path)
     assert committed(tmp_path / "db", "SELECT n FROM t") == [(1,), (2,)]
 
 
-@pytest.mark.parametrize(
-    "statements",
-    [
-        ["CREATE TABLE u (n DEFAULT (random()), m DEFAULT (date()))"],
-        ["CREATE TABLE u (n DEFAULT (random()))", "INSERT INTO u DEFAULT VALUES"],
-        ["ALTER TABLE child ADD COLUMN n DEFAULT (random())"],
-    ],
-    ids=str,
-)
-def test_a_refused_default_rejects_a_command_that_hides_errors(group, statements):
-    command = f"""
-for statement in {statements}:
-    try: db.execute(statement)
-    except sqlite3.Error: pass
-"""
-    with pytest.raises(raft.Rejected, match=r"^random\(\) can differ"):
-        group.propose(command)
+def sqlite_authorizes_defaults():
+    actions = []
+    with closing(sqlite3.connect(":memory:")) as db:
+        db.set_authorizer(lambda action, *_: actions.append(action) or sqlite3.SQLITE_OK)
+        db.execute("CREATE TABLE u (n DEFAULT (random()))")
+    return sqlite3.SQLITE_FUNCTION in actions
 
 
-@pytest.mark.parametrize(
-    "definition",
-    ["(n CHECK (random()))", "(n CHECK (random()), m DEFAULT (date()))", "AS SELECT random()"],
-)
-def test_a_refused_function_outside_a_default_fails_only_its_statement(group, definition):
-    command = f"""
-try: db.execute("CREATE TABLE u {definition}")
-except sqlite3.Error as error: result = str(error)
-"""
-    assert group.propose(command).startswith("random() can differ")
-    assert query(group, "PRAGMA table_info(u)") == []
+@pytest.mark.parametrize("default", ["CURRENT_TIMESTAMP", "(1 + random())"])
+def test_a_refused_default_is_rejected_or_else_skipped(tmp_path, default):
+    stops = sqlite_authorizes_defaults()
+    with started(tmp_path) as group:
+        group.propose(sql("INSERT INTO t (n) VALUES (1)"))
+        before = group.read(Scripted.state_digest)
+        command = sql("INSERT INTO t (n) VALUES (3)", f"CREATE TABLE u (n DEFAULT {default})")
+        with pytest.raises(raft.OutcomeUnknown if stops else raft.Rejected, match="can differ"):
+            group.propose(command)
+        if stops:
+            group.skip_command(group.status().failed_command)
+    with started(tmp_path) as group:
+        assert group.read(Scripted.state_digest) == before
 
 
-def test_the_applications_own_authorizer_can_refuse_a_function(group):
-    def read(machine):
-        machine.db.set_authorizer(lambda action, *_: int(action == sqlite3.SQLITE_FUNCTION))
-        machine.db.execute("SELECT abs(1)")
-
-    with pytest.raises(sqlite3.OperationalError, match="not authorized to use function"):
-        group.read(read)
-
-
-def test_a_default_that_does_not_outlast_its_command_is_accepted(group):
-    group.propose(sql("CREATE TABLE u (n DEFAULT CURRENT_TIMESTAMP)", "DROP TABLE u"))
+@pytest.mark.parametrize(("rules", "differing"), [("", (1, 2)), (SWITCH, ())])
+def test_a_check_of_an_added_column_needs_rules_2_for_random(tmp_path, rules, differing):
+    """Reproduces a known fault, and its cure."""
+    schema = f"{rules} CREATE TABLE t (n); ALTER TABLE t ADD c CHECK (random() > 0)"
+    with members(tmp_path, with_scripts(schema)) as [(_, group), _]:
+        group.propose(
+            "for n in range(64): db.execute('INSERT OR IGNORE INTO t (n) VALUES (?)', [n])"
+        )
+        assert group.verify().differing == differing
 
 
 @pytest.mark.parametrize(("command", "reason"), BAD_VALUES.items())

@@ -5,7 +5,6 @@ from __future__ import annotations
 import sqlite3
 from collections.abc import Generator
 from contextlib import closing, contextmanager, suppress
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +13,6 @@ from ..native import At, _is_in_callback
 from ..state_machine import log_warning
 from . import damage, errors, files, rules
 from .cursors import CursorOwner
-from .defaults import Defaults, is_refused_function
 from .functions import FAILED, INVALID_TEXT, Functions
 
 _DEFINITIONS = (
@@ -71,7 +69,6 @@ class GuardedConnection(CursorOwner):
         self._functions = Functions()
         # Why the authorizer has refused a statement. SQLite says only "not authorized".
         self._refusal: str | None = None
-        self._defaults = Defaults()
         # A fault of this machine in a write. The transaction may then differ from other members'.
         self._failure: BaseException | None = None
         # `PRAGMA data_version` in the first transaction. Our own commits do not change it.
@@ -80,16 +77,6 @@ class GuardedConnection(CursorOwner):
         # While this file exists, the mark counts as deleted.
         self._rebuild_flag = Path(f"{path}-rebuild")
         self.set_authorizer(self._authorize)
-
-    def _prepare(self, sql: str) -> Any:
-        try:
-            return super()._prepare(sql)
-        except sqlite3.OperationalError as error:
-            if not is_refused_function(error):
-                raise
-        with self._defaults.allowed(partial(super()._prepare, sql)):
-            self._refusal = None
-            return super()._prepare(sql)
 
     def create_function(self, name: str, narg: int, func: Any, **options: Any) -> None:
         watched = self._functions.watched(name, func, is_pure=options.get("deterministic", False))
@@ -309,7 +296,7 @@ class GuardedConnection(CursorOwner):
         self._run(*statements)
 
     def _check_schema(self) -> None:
-        """Raise Rejected for the parts of a definition that the authorizer does not judge."""
+        """Raise Rejected for the parts of a definition that the authorizer is not asked about."""
         for name, sql in self._query("SELECT name, sql FROM sqlite_master WHERE sql NOT NULL"):
             if found := rules.NEEDS_OWN_TRANSACTION.search(sql):
                 # importing/checks.py looks for the quoted words.
@@ -338,11 +325,8 @@ class GuardedConnection(CursorOwner):
         self._functions.time_of_read = None
         refusal = self._why_refused(action, (first or "").lower(), (second or "").lower(), schema)
         if refusal:
-            is_function = action == sqlite3.SQLITE_FUNCTION
-            answer = self._defaults.next_answer() if is_function else sqlite3.SQLITE_DENY
-            if answer == sqlite3.SQLITE_DENY:
-                self._refusal = refusal
-            return answer
+            self._refusal = refusal
+            return sqlite3.SQLITE_DENY
         return sqlite3.SQLITE_OK
 
     def _why_refused(self, action: int, first: str, second: str, schema: str | None) -> str | None:

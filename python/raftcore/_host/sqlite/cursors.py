@@ -124,12 +124,9 @@ class CursorOwner(sqlite3.Connection):
 
     def __call__(self, sql: str, /) -> Any:
         """Prepare a statement. `sqlite3` calls this for each one that it has not cached."""
-        statement = self._prepare(sql)
+        statement = super().__call__(sql)
         self._prepared_count += 1
         return statement
-
-    def _prepare(self, sql: str) -> Any:
-        return super().__call__(sql)
 
     def cursor(self, factory: Any = GuardedCursor) -> Any:
         return super().cursor(_guarded(factory))
