@@ -34,8 +34,8 @@ class LastCopy(Ledger):
         return group["index"], saved
 
     def restore(self, saved: Path) -> None:
-        for host in self.founders:
-            self.data(host).rename(self.folder / f"aside-{host}")
+        for folder in list(self.folder.glob("data-*")):
+            folder.rename(self.folder / f"aside-{folder.name}")
         members = (word for member in self.members() for word in ("--member", member))
         self.tool("restore", self.data(1), "--from", saved, "--id", 1, *members, "--yes")
         self.start(*self.founders)
@@ -157,6 +157,26 @@ class LastCopy(Ledger):
         backups.append(self.back_up(1, "--last-snapshot"))
         self.assertLess(backups[0][0], backups[1][0])
         self.restore(max(backups)[1])
+        self.check()
+
+    def test_the_backup_of_a_damaged_host_is_preferred_to_a_survivor_that_lags(self) -> None:
+        self.found(1, 2, 3, 4, 5)
+        self.check()
+        self.cluster.stop(2)
+        [write, *_] = self.write(20)
+        self.check()
+        self.destroy(3, 4, 5)
+        self.damage_log(1, write)
+        index, saved = self.back_up(1, "--local")
+        self.cluster.stop(1)
+        self.must("raftcore", "log", "check", self.data(1), code=REFUSED)
+        self.tool("recover", "continue", self.data(2), "--yes")
+        self.start(2)
+        self.ready(2)
+        self.assertIn("back up the recovered group too", DAMAGE_STEPS)
+        self.assertLess(self.back_up(2, "--local")[0], index)
+        self.cluster.stop(2)
+        self.restore(saved)
         self.check()
 
     def test_lost_hosts_pass_their_intact_group_on_before_a_recovery(self) -> None:
