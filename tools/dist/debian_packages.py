@@ -75,7 +75,9 @@ def dependencies(source: Path, tree: Path) -> str:
     """Returns the Debian packages whose shared libraries the binaries in `tree` need."""
     binaries = [path.relative_to(source) for path in files_of(tree)
                 if path.read_bytes().startswith(b"\x7fELF")]
-    return run("dpkg-shlibdeps", "-O", *binaries,
+    # Search Debian's folder first. The loader may prefer the libraries of another compiler.
+    triplet = run("dpkg-architecture", "-qDEB_HOST_MULTIARCH").strip()
+    return run("dpkg-shlibdeps", "-O", f"-l/lib/{triplet}", *binaries,
                folder=source).strip().removeprefix("shlibs:Depends=")
 
 
