@@ -169,6 +169,6 @@ func replace(p *project, last *record, folder string) error {
 	if p.kind == "mod" {
 		fmt.Println("Run `go mod tidy` to remove the checksums that go.sum no longer needs.")
 	}
-	fmt.Println("Build with Go 1.26 or later and CGO_ENABLED=1.")
+	fmt.Println("Build with Go 1.27 or later and CGO_ENABLED=1.")
 	return nil
 }

@@ -11,7 +11,8 @@ To test this module with a quick, unoptimised build instead, run this there firs
 #elif __has_include("libraftcore-clone.a")
 #include "raftcore_host.h"
 #elif __has_include("../../../../../../../modules.txt")
-#error `go mod vendor` does not copy libraftcore from a clone. With RAFTCORE set to the clone, \
+#error `go mod vendor` does not copy libraftcore from a clone. For an installed library, build \
+with -tags raftcore_shared or -tags raftcore_static. Otherwise, with RAFTCORE set to the clone, \
 run: cp "$RAFTCORE"/include/raftcore*.h "$RAFTCORE"/bindings/go/internal/lib/libraftcore-clone.a \
 vendor/github.com/raftcore/raftcore/bindings/go/internal/lib
 #else
