@@ -391,6 +391,30 @@ mod tests {
     }
 
     #[test]
+    fn slow_calls_in_a_loop_do_not_starve_a_tick() {
+        let node = node();
+        let slow_call = |_: &mut State| {
+            std::thread::sleep(std::time::Duration::from_millis(2));
+            Ok(())
+        };
+        let mut ticks = 0;
+        std::thread::scope(|scope| {
+            let busy = scope.spawn(|| {
+                for _ in 0..500 {
+                    assert_eq!(guard!(std::ptr::null_mut(), { node.call(slow_call) }), 0);
+                }
+            });
+            while !busy.is_finished() {
+                std::thread::sleep(std::time::Duration::from_millis(1));
+                assert_eq!(tick(&node), 0);
+                ticks += 1;
+            }
+        });
+        // A fair lock lets a tick in after nearly every call, and on a busy machine after a third.
+        assert!(ticks >= 50, "only {ticks} ticks got in between 500 calls");
+    }
+
+    #[test]
     fn panic_faults_the_node_and_releases_its_lock() {
         let node = node();
         assert_eq!(tick(&node), 0);
