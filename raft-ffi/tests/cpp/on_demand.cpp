@@ -36,8 +36,10 @@ static bool gets_stubs(const std::string &folder, std::shared_ptr<claiming> mach
         if (it.kind == RAFTCORE_EVENT_SNAPSHOT) has_snapshot = true;
     };
     host all = host::open(folder, options).value();
-    group jobs = opens_many ? std::move(all.open_groups({{1, machine}}).value()[0])
-                            : all.open_group(1, machine).value();
+    group jobs = [&] {
+        if (!opens_many) return all.open_group(1, machine).value();
+        return std::move(all.open_groups({{1, machine}}).value()[0]);
+    }();
     for (int i = 0; i < 30; i++) OK(jobs.propose("job"));
     wait_until([&] { return has_snapshot.load(); });
     OK(all.close());
