@@ -9,6 +9,7 @@ must find nobody differing and nobody silent. No member may ever warn of a diffe
 """
 
 import json
+import os
 import re
 import sys
 import threading
@@ -120,6 +121,8 @@ def write(groups: list[raftcore.Group[Any]]) -> None:
 
 def serve(id: int, addresses: list[str]) -> None:
     """Runs a member, which answers `ready`, `verify`, `add ID` and `remove ID`."""
+    if "UNCORRECTED_DIGESTS" in os.environ:
+        vars(sys.modules["raftcore._host.sqlite.digests"])["_ESCAPES_APOSTROPHES"] = True
     everybody = dict(enumerate(addresses, 1))
     members = {founder: everybody[founder] for founder in FOUNDERS}
     has_option = "verify_interval" in (raftcore.Host.__doc__ or "")
@@ -169,7 +172,12 @@ class Group:
 
     def start(self, id: int, *, is_released: bool) -> None:
         command = (sys.executable, Path(__file__).resolve(), "--member", id, *self.addresses)
-        self.cluster.start(id, *command, env={"PYTHONPATH": self.released if is_released else ""})
+        env = {"PYTHONPATH": self.released if is_released else ""}
+        # On Python 3.15, these releases get a wrong digest for an apostrophe. Today's members must
+        # make the same mistake, so that all else can be compared.
+        if not is_released and self.released.endswith(("0-1-5", "0-1-6", "0-1-7")):
+            env["UNCORRECTED_DIGESTS"] = "1"
+        self.cluster.start(id, *command, env=env)
         self.is_released[id] = is_released
 
     def check(self, step: str) -> None:
