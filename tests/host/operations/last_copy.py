@@ -10,7 +10,8 @@ from support import REFUSED, ROOT
 
 SKIP_HEADING = "Members that disagree about a skip"
 MEMBERS_PAGE = (ROOT / "docs/src/host-members.md").read_text()
-DAMAGE_STEPS = MEMBERS_PAGE.partition(f"# {DAMAGE_HEADING}\n")[2].partition("\n#")[0]
+DAMAGE_SECTION = MEMBERS_PAGE.partition(f"# {DAMAGE_HEADING}\n")[2].partition("\n#")[0]
+DAMAGE_STEPS = " ".join(DAMAGE_SECTION.split())
 
 
 class LastCopy(Ledger):
@@ -160,20 +161,33 @@ class LastCopy(Ledger):
         self.check()
 
     def test_the_backup_of_a_damaged_host_is_preferred_to_a_survivor_that_lags(self) -> None:
+        self.recover_from_a_survivor_that_lags(has_backup=True)
+
+    def test_the_snapshot_of_a_damaged_host_is_preferred_to_a_survivor_that_lags(self) -> None:
+        self.recover_from_a_survivor_that_lags(has_backup=False)
+
+    def recover_from_a_survivor_that_lags(self, has_backup: bool) -> None:
         self.found(1, 2, 3, 4, 5)
         self.check()
         self.cluster.stop(2)
         [write, *_] = self.write(20)
         self.check()
         self.destroy(3, 4, 5)
-        self.damage_log(1, write)
-        index, saved = self.back_up(1, "--local")
-        self.cluster.stop(1)
+        if has_backup:
+            self.damage_log(1, write)
+            index, saved = self.back_up(1, "--local")
+            self.cluster.stop(1)
+        else:
+            self.tool("snapshot", self.data(1))
+            self.cluster.stop(1)
+            self.damage_log(1, write)
+            index, saved = self.back_up(1, "--last-snapshot")
         self.must("raftcore", "log", "check", self.data(1), code=REFUSED)
         self.tool("recover", "continue", self.data(2), "--yes")
         self.start(2)
         self.ready(2)
-        self.assertIn("back up the recovered group too", DAMAGE_STEPS)
+        for advice in ("block the clients of all hosts", "back up the recovered group too"):
+            self.assertIn(advice, DAMAGE_STEPS)
         self.assertLess(self.back_up(2, "--local")[0], index)
         self.cluster.stop(2)
         self.restore(saved)
