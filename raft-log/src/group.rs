@@ -32,6 +32,8 @@ pub(crate) struct Run {
     pub(crate) len: u32,
     /// The total length of the `Run`'s records in bytes, excluding the gaps between them.
     pub(crate) bytes: u32,
+    /// The part of `bytes` that is the entries' data.
+    pub(crate) payload_bytes: u32,
 }
 
 impl Run {
@@ -39,7 +41,9 @@ impl Run {
     /// address `batch`.
     pub(crate) fn new(record: &RunRecord, batch: u64) -> Self {
         let RunRecord { first, term, count, offset, bytes } = *record;
-        Self { first, term, count, address: batch + u64::from(offset), len: bytes, bytes }
+        let address = batch + u64::from(offset);
+        let payload_bytes = record.payload_bytes();
+        Self { first, term, count, address, len: bytes, bytes, payload_bytes }
     }
 
     /// The index after the last valid entry.
@@ -57,6 +61,7 @@ impl Run {
             self.count += next.count;
             self.len = len as u32;
             self.bytes += next.bytes;
+            self.payload_bytes += next.payload_bytes;
         }
         follows
     }
@@ -450,7 +455,7 @@ mod tests {
     use super::*;
 
     fn run(term: u64, first: u64, count: u32) -> Run {
-        Run { first, term, count, address: first, len: 0, bytes: 0 }
+        Run { first, term, count, address: first, len: 0, bytes: 0, payload_bytes: 0 }
     }
 
     #[test]

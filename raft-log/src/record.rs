@@ -25,6 +25,8 @@ pub(crate) const BATCH_HEADER: usize = 4;
 const HEADER: usize = 1 + 8 + 4;
 /// The size of an entry's header: kind and length.
 const ENTRY_HEADER: usize = 1 + 4;
+/// The size of what precedes the entries in their record: its header, first index, term and count.
+const RUN_HEADER: usize = HEADER + 8 + 8 + 4;
 /// The size limit of a record that holds several entries. Reading one entry from disk reads its
 /// whole record, so records must stay small.
 const RUN_BYTES: usize = 64 * 1024;
@@ -35,7 +37,7 @@ pub(crate) const MAX_INDEX: u64 = u64::MAX >> 1;
 /// The encoded length of a `Record::HardState` or a `Record::Extent`, in bytes.
 pub(crate) const FIXED_BYTES: u64 = HEADER as u64 + 3 * 8;
 /// The maximum overhead of an entry on disk, reached when it needs a record of its own.
-pub(crate) const MAX_ENTRY_OVERHEAD: u64 = (HEADER + 8 + 8 + 4 + ENTRY_HEADER) as u64;
+pub(crate) const MAX_ENTRY_OVERHEAD: u64 = (RUN_HEADER + ENTRY_HEADER) as u64;
 
 /// The encoded length of a `Record::Program` (an application's key-value record) that holds
 /// `value`.
@@ -64,6 +66,13 @@ pub(crate) struct RunRecord {
     /// length.
     pub(crate) offset: u32,
     pub(crate) bytes: u32,
+}
+
+impl RunRecord {
+    /// The total length of the entries' data, without any header.
+    pub(crate) const fn payload_bytes(&self) -> u32 {
+        self.bytes - RUN_HEADER as u32 - self.count * ENTRY_HEADER as u32
+    }
 }
 
 /// A snapshot that is stored in its own file.

@@ -318,13 +318,13 @@ impl GroupStorage {
         Ok(records.map(|(&key, value)| (key, value.clone())).collect())
     }
 
-    /// About how many bytes the entries in `(after, last]` take in the log. Reads no file.
+    /// About how many bytes of data the entries in `(after, last]` have. Reads no file.
     #[doc(hidden)]
-    pub fn entry_bytes(&self, after: Index, last: Index) -> Result<u64, Error> {
+    pub fn payload_bytes(&self, after: Index, last: Index) -> Result<u64, Error> {
         let mut state = lock(&self.folder.shared.state);
         let parts = state.group(self.id)?.runs.iter().map(|run| {
             let count = run.end().min(last.next().0).saturating_sub(run.first.max(after.next().0));
-            u64::from(run.bytes) * count / u64::from(run.count.max(1))
+            u64::from(run.payload_bytes) * count / u64::from(run.count.max(1))
         });
         Ok(parts.sum())
     }

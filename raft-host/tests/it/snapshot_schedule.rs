@@ -92,6 +92,17 @@ fn a_restart_counts_each_entry_since_the_snapshot_once() {
     assert!(commands.abs_diff(interval) <= 1, "after {commands} commands, not {interval}");
 }
 
+#[test]
+fn a_restart_does_not_bring_the_snapshot_of_small_commands_forward() {
+    let mut engines = founded(&[1], 100 * COMMANDS);
+    commands_until_saves(&mut engines);
+    let interval = commands_until_saves(&mut engines)[0];
+    write(&mut engines, interval / 2);
+    persist_and_restart(&mut engines, 0);
+    let commands = interval / 2 + commands_until_saves(&mut engines)[0];
+    assert!(commands.abs_diff(interval) <= 1, "after {commands} commands, not {interval}");
+}
+
 #[track_caller]
 fn assert_staggered(counts: &[u64]) {
     let least_gap = COMMANDS / 4 / counts.len() as u64 - 1;

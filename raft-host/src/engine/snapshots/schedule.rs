@@ -87,7 +87,7 @@ impl Schedule {
     }
 
     /// Records that the state was loaded: it consists of the snapshot that ends at `last`, plus
-    /// `entries` later entries of `bytes` in total.
+    /// `entries` later entries whose payloads have `bytes` in total.
     pub(crate) const fn on_loaded(
         &mut self,
         last: Index,

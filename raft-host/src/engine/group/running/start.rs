@@ -179,8 +179,8 @@ impl Running {
         let last_bytes = reader.as_ref().map_or(0, raftcore_log::SnapshotReader::bytes);
         // The log is measured, because the count in the mark starts at zero when a snapshot begins,
         // even one that is never stored. The replay counts the entries after the mark.
-        let log_bytes = self.storage.entry_bytes(snapshot.index(), position.index)?;
-        self.snapshots.on_loaded(snapshot.index(), last_bytes, entries, log_bytes);
+        let payload_bytes = self.storage.payload_bytes(snapshot.index(), position.index)?;
+        self.snapshots.on_loaded(snapshot.index(), last_bytes, entries, payload_bytes);
         // A snapshot that cannot be read now must not be sent later if it may be a stub.
         let is_stub = reader.and_then(|mut it| prefix::is_stub(&mut it).ok());
         self.snapshots.is_stub = is_stub.unwrap_or(may_have_stub && !snapshot.is_empty());
