@@ -82,8 +82,9 @@ pub struct Options {
     /// How much the log may grow before the host makes snapshots. For each group, the host counts
     /// the bytes by which the log is larger than the last snapshot. When the total for all groups
     /// reaches this limit, the groups that contribute most make snapshots. The host lowers the
-    /// limit if the disk has little room. From 4 MiB on, a member may save up to a quarter earlier,
-    /// so that the members rarely pause together. Default 64 MiB.
+    /// limit if the disk has little room. If the limit or the last snapshot has at least 4 MiB, a
+    /// member may save up to a quarter earlier, so that the members rarely pause together. Default
+    /// 64 MiB.
     pub snapshot_bytes: u64,
     /// A snapshot is made after this many entries, even if `snapshot_bytes` is not reached. From
     /// 1,000,000 on, a member may save up to a quarter earlier. Default 1,000,000.
