@@ -4,6 +4,7 @@ import dataclasses
 import enum
 import sqlite3
 from contextlib import closing
+from pathlib import Path
 
 import pytest
 from processes import wait_until
@@ -12,6 +13,9 @@ from sqlite_support import Scripted, Trio, query, restored, sql, started, with_s
 import raftcore as raft
 from raftcore.codecs import MsgspecCodec
 from raftcore.sqlite import Database, import_file
+
+PAGE = Path(__file__).parents[2] / "docs/src/host-sqlite-operating.md"
+OPERATING = " ".join(PAGE.read_text(encoding="utf-8").split())
 
 
 def stop_reason(group):
@@ -134,6 +138,30 @@ def test_the_previous_program_cures_a_changed_function_of_an_index(tmp_path, ind
         group.propose(sql("UPDATE t SET n = 'Rum' WHERE rowid = 1"))
     with started(tmp_path, with_function(str.lower, schema)) as group:
         assert query(group, "SELECT n FROM t ORDER BY norm(n)") == [("Milk",), ("Rum",)]
+        assert query(group, "PRAGMA integrity_check") == [("ok",)]
+
+
+@pytest.mark.parametrize("index", ["(n) WHERE norm(n) = n", *REPORTED_INDEXES[1:]])
+def test_a_command_that_meets_stale_keys_with_both_programs_is_skipped(tmp_path, index):
+    schema = f"CREATE TABLE t (n); CREATE INDEX i ON t {index}"
+    update = sql("UPDATE t SET n = n || '!'")
+    with started(tmp_path, with_function(str.lower, schema)) as group:
+        group.propose(sql("INSERT INTO t VALUES ('TEA')"))
+    with started(tmp_path, with_function(str.upper, schema)) as group:
+        group.propose(sql("INSERT INTO t VALUES ('milk')"))
+        group.snapshot()
+        with pytest.raises(raft.OutcomeUnknown, match="start the previous program"):
+            group.propose(update)
+        failed = group.status().failed_command
+    with started(tmp_path, with_function(str.lower, schema)) as group:
+        assert "is damaged" in stop_reason(group)
+        assert group.status().failed_command == failed
+        assert "Only if both programs stop all members at the same command" in OPERATING
+        group.skip_command(failed)
+    with started(tmp_path, with_function(str.lower, schema)) as group:
+        group.propose(sql("REINDEX i"))
+        group.propose(update)
+        assert query(group, "SELECT n FROM t") == [("TEA!",), ("milk!",)]
         assert query(group, "PRAGMA integrity_check") == [("ok",)]
 
 

@@ -20,6 +20,7 @@ from contextlib import closing
 from functools import partial
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 from processes import wait_until
 from support import REFUSED, ROOT, Case
@@ -339,6 +340,27 @@ class Sqlite(Orders):
             self.tool("log", "skip", self.data(host), index, "--yes")
         self.start(1, 2)
         self.expect_cure()
+
+    @patch.dict(ADDRESSES, {4: "127.0.0.1:7104", 5: "127.0.0.1:7105"})
+    def test_backup_from_between_two_stops_is_not_restored(self) -> None:
+        self.start(*ADDRESSES, bug="region", NO_CHECKS="1")
+        self.make_leader(1)
+        self.cluster[1].call(f"close {self.cluster[1].call('order closed')}")
+        first = self.wait_for_stop(3)
+        self.order(at=2, count=5)
+        self.cluster.stop(2)
+        self.order(at=1, count=5)
+        self.cluster[1].tell("close absent")
+        second = self.wait_for_stop(1, 4, 5)
+        self.launch(2, bug="region")
+        self.tool("alive", self.data(2))
+        self.assertIn(self.back_up_locally(2, STOP_STEPS), range(first - 1, second - 1))
+        self.assertIn("every member's `failed_command`", STOP_STEPS)
+        self.cluster.kill(1, 4, 5)
+        for host in (1, 4, 5):
+            self.tool("log", "skip", self.data(host), second, "--yes")
+        self.start(1, 4, 5, bug="region")
+        self.assertEqual(self.state(2), self.acknowledged)
 
     def test_backup_of_a_wrong_member_that_passed_a_stop_is_not_restored(self) -> None:
         self.start(*HOSTS, bug="region", NO_CHECKS="1")

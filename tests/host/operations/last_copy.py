@@ -1,17 +1,22 @@
 """Follows the advice to give up a folder where the wrong choice would lose acknowledged writes."""
 
+import os
 import shutil
+import signal
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from advice import DAMAGE_HEADING, commands
+from advice import DAMAGE_HEADING, commands, wait_for_data
 from cluster import LEDGER, Ledger, Write, ask
 from processes import wait_until
 from support import REFUSED, ROOT
 
 SKIP_HEADING = "Members that disagree about a skip"
 MEMBERS_PAGE = (ROOT / "docs/src/host-members.md").read_text()
+ON_DEMAND_PAGE = (ROOT / "docs/src/host-on-demand.md").read_text()
 DAMAGE_SECTION = MEMBERS_PAGE.partition(f"# {DAMAGE_HEADING}\n")[2].partition("\n#")[0]
 DAMAGE_STEPS = " ".join(DAMAGE_SECTION.split())
+UNANSWERED = 20
 
 
 class LastCopy(Ledger):
@@ -154,7 +159,7 @@ class LastCopy(Ledger):
         self.cluster.stop(3)
         for host in self.founders:
             self.must("raftcore", "log", "check", self.data(host), code=REFUSED)
-        self.assertIn("or its last snapshot a higher index", DAMAGE_STEPS)
+        self.assertIn("the one with the highest index", DAMAGE_STEPS)
         backups.append(self.back_up(1, "--last-snapshot"))
         self.assertLess(backups[0][0], backups[1][0])
         self.restore(max(backups)[1])
@@ -193,6 +198,61 @@ class LastCopy(Ledger):
         self.restore(saved)
         self.check()
 
+    def test_a_former_leaders_higher_index_is_not_taken_for_newer_data(self) -> None:
+        self.found(1, 2, 3)
+        self.tool("leader", "transfer", self.data(2), 2)
+        self.check()
+        # Pause the followers: they must not store the next commands, nor close their connections.
+        for host in (1, 3):
+            self.running[host].send_signal(signal.SIGSTOP)
+            os.waitpid(self.running[host].pid, os.WUNTRACED)
+        with ThreadPoolExecutor(UNANSWERED) as pool:
+            answers = pool.map(lambda it: ask(2, f"add unanswered-{it}")[0], range(UNANSWERED))
+        self.assertNotIn("ok", list(answers))
+        self.cluster.kill(1, 2, 3)
+        self.start(1, 3)
+        [write] = self.write(1)
+        self.state(1)
+        self.tool("snapshot", self.data(1))
+        self.destroy(3)
+        self.cluster.stop(1)
+        self.damage_log(1, write)
+        index, saved = self.back_up(1, "--last-snapshot")
+        self.tool("recover", "continue", self.data(2), "--yes")
+        self.start(2)
+        self.ready(2)
+        self.assertGreater(self.back_up(2, "--local")[0], index)
+        self.assertIn("so compare the data with what clients were told", DAMAGE_STEPS)
+        self.assertNotIn(write.result, self.state(2))
+        self.cluster.stop(2)
+        self.restore(saved)
+        self.check()
+
+    def test_a_group_that_the_running_hosts_backup_lacks_comes_from_its_snapshot(self) -> None:
+        both = "1=1 2=1"
+        self.plan(1)
+        self.start(1, first_start="found", groups=both)
+        self.ready(1)
+        wait_until("a write", lambda: ask(1, "in 2 add paid")[0] == "ok")
+        self.tool("snapshot", self.data(1))
+        [write, *_] = self.write(20)
+        ask(1, "in 2 fail")
+        self.wait_for_log("planted bug", 1)
+        self.damage_log(1, write)
+        running, stopped = self.folder / "running", self.folder / "stopped"
+        self.tool("backup", self.data(1), "--local", "--to-folder", running, "--group", 1)
+        self.cluster.stop(1)
+        self.tool("backup", self.data(1), "--last-snapshot", "--to-folder", stopped)
+        self.data(1).rename(self.folder / "aside")
+        self.assertIn("for each group the one", DAMAGE_STEPS)
+        [member] = self.members()
+        for group, saved in ((1, running), (2, stopped)):
+            source = ("--from", saved, "--group", group)
+            self.tool("restore", self.data(1), *source, "--id", 1, "--member", member, "--yes")
+        self.start(1, groups=both)
+        self.check()
+        wait_for_data(1, 2)
+
     def test_lost_hosts_pass_their_intact_group_on_before_a_recovery(self) -> None:
         """Follows "A lost database". Hosts 2 and 3 stand for hosts that cannot open group 1."""
         both = "1=1,2,3 2=1,2,3"
@@ -212,3 +272,34 @@ class LastCopy(Ledger):
         self.start(1, groups=both)
         self.check()
         self.assertIn("1:paid", ask(1, "in 2 list"))
+
+    def test_hosts_that_each_lack_another_group_are_backed_up_group_by_group(self) -> None:
+        """Follows "A lost database". Each host stands for one that cannot open the group of its own
+        number."""
+        hosts = (1, 2, 3)
+
+        def groups(without: int | None = None) -> str:
+            return " ".join(f"{group}=1,2,3" for group in hosts if group != without)
+
+        self.plan(*hosts)
+        self.start(*hosts, first_start="found", groups=groups())
+        self.ready(*hosts)
+        self.check()
+        wait_until("a write", lambda: ask(1, "in 2 add paid")[0] == "ok")
+        wait_until("a write", lambda: ask(1, "in 3 add paid")[0] == "ok")
+        self.cluster.kill(*hosts)
+        for host in hosts:
+            self.start(host, groups=groups(without=host))
+        self.assertIn("Back up each group with `--group`", ON_DEMAND_PAGE)
+        saved = {group: self.folder / f"saved-{group}" for group in hosts}
+        for group, host in ((1, 2), (2, 3), (3, 1)):
+            self.tool("backup", self.data(host), "--group", group, "--to-folder", saved[group])
+        self.destroy(*hosts)
+        members = [f"--member={member}" for member in self.members()]
+        for backup in saved.values():
+            self.tool("restore", self.data(1), "--from", backup, "--id", 1, *members, "--yes")
+        self.start(*hosts, groups=groups())
+        self.ready(*hosts)
+        self.check()
+        for group in (2, 3):
+            wait_for_data(1, group)
