@@ -141,27 +141,36 @@ def test_the_previous_program_cures_a_changed_function_of_an_index(tmp_path, ind
         assert query(group, "PRAGMA integrity_check") == [("ok",)]
 
 
+@pytest.mark.parametrize("stops_earlier", [False, True])
 @pytest.mark.parametrize("index", ["(n) WHERE norm(n) = n", *REPORTED_INDEXES[1:]])
-def test_a_command_that_meets_stale_keys_with_both_programs_is_skipped(tmp_path, index):
+def test_the_later_command_is_skipped_if_both_functions_of_an_index_stop(
+    tmp_path, index, stops_earlier
+):
     schema = f"CREATE TABLE t (n); CREATE INDEX i ON t {index}"
+    previous, changed = with_function(str.lower, schema), with_function(str.upper, schema)
     update = sql("UPDATE t SET n = n || '!'")
-    with started(tmp_path, with_function(str.lower, schema)) as group:
+    with started(tmp_path, previous) as group:
         group.propose(sql("INSERT INTO t VALUES ('TEA')"))
-    with started(tmp_path, with_function(str.upper, schema)) as group:
+    with started(tmp_path, changed) as group:
         group.propose(sql("INSERT INTO t VALUES ('milk')"))
         group.snapshot()
+        if stops_earlier:
+            group.propose(sql("UPDATE t SET n = 'rum' WHERE rowid = 2"))
         with pytest.raises(raft.OutcomeUnknown, match="start the previous program"):
             group.propose(update)
         failed = group.status().failed_command
-    with started(tmp_path, with_function(str.lower, schema)) as group:
+    with started(tmp_path, previous) as group:
         assert "is damaged" in stop_reason(group)
-        assert group.status().failed_command == failed
-        assert "Only if both programs stop all members at the same command" in OPERATING
+        assert group.status().failed_command == failed - stops_earlier
+    assert "only the higher `failed_command`, and start the program that has" in OPERATING
+    with started(tmp_path, changed) as group:
+        stop_reason(group)
         group.skip_command(failed)
-    with started(tmp_path, with_function(str.lower, schema)) as group:
+    with started(tmp_path, changed) as group:
         group.propose(sql("REINDEX i"))
         group.propose(update)
-        assert query(group, "SELECT n FROM t") == [("TEA!",), ("milk!",)]
+        second = "rum!" if stops_earlier else "milk!"
+        assert query(group, "SELECT n FROM t") == [("TEA!",), (second,)]
         assert query(group, "PRAGMA integrity_check") == [("ok",)]
 
 
@@ -203,3 +212,19 @@ def test_a_cluster_without_logs_starts_from_the_newest_export(tmp_path):
     import_file(tmp_path / f"export-{max(counts, key=counts.get)}", kind, tmp_path / "backup")
     with restored(tmp_path / "backup", kind, count=3) as groups:
         assert [query(group, "SELECT n FROM t") for group in groups] == [[(1,), (2,)]] * 3
+
+
+def test_an_export_with_a_damaged_index_is_imported_after_a_reindex(tmp_path):
+    kind = with_scripts("CREATE TABLE t (n); CREATE INDEX i ON t (n)")
+    with started(tmp_path, kind) as group:
+        group.propose(sql("INSERT INTO t VALUES ('needle')"))
+    # The index has the file's last copy of the value.
+    before, _, after = (tmp_path / "db").read_bytes().rpartition(b"needle")
+    (tmp_path / "export").write_bytes(before + b"Needle" + after)
+    with pytest.raises(ValueError, match="damaged"):
+        import_file(tmp_path / "export", kind, tmp_path / "backup")
+    with closing(sqlite3.connect(tmp_path / "export")) as export:
+        export.execute("REINDEX")
+    import_file(tmp_path / "export", kind, tmp_path / "backup")
+    with restored(tmp_path / "backup", kind, count=1) as [group]:
+        assert query(group, "SELECT n FROM t") == [("needle",)]

@@ -274,12 +274,12 @@ class LastCopy(Ledger):
         self.assertIn("1:paid", ask(1, "in 2 list"))
 
     def test_hosts_that_each_lack_another_group_are_backed_up_group_by_group(self) -> None:
-        """Follows "A lost database". Each host stands for one that cannot open the group of its own
-        number."""
+        """Follows "A lost database". The hosts stand for ones that cannot open some groups."""
         hosts = (1, 2, 3)
+        intact = {1: (2, 3), 2: (1,), 3: (1, 2)}
 
-        def groups(without: int | None = None) -> str:
-            return " ".join(f"{group}=1,2,3" for group in hosts if group != without)
+        def groups(ids: tuple[int, ...] = (1, 2, 3)) -> str:
+            return " ".join(f"{group}=1,2,3" for group in ids)
 
         self.plan(*hosts)
         self.start(*hosts, first_start="found", groups=groups())
@@ -287,10 +287,12 @@ class LastCopy(Ledger):
         self.check()
         wait_until("a write", lambda: ask(1, "in 2 add paid")[0] == "ok")
         wait_until("a write", lambda: ask(1, "in 3 add paid")[0] == "ok")
-        self.cluster.kill(*hosts)
+        self.cluster.stop(*hosts)
+        for advice in ("those that have no quorum", "Back up each group with `--group`"):
+            self.assertIn(advice, ON_DEMAND_PAGE)
+        self.tool("recover", "continue", self.data(1), "--group", 3, "--yes")
         for host in hosts:
-            self.start(host, groups=groups(without=host))
-        self.assertIn("Back up each group with `--group`", ON_DEMAND_PAGE)
+            self.start(host, groups=groups(intact[host]))
         saved = {group: self.folder / f"saved-{group}" for group in hosts}
         for group, host in ((1, 2), (2, 3), (3, 1)):
             self.tool("backup", self.data(host), "--group", group, "--to-folder", saved[group])
