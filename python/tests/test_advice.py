@@ -162,7 +162,7 @@ def test_the_later_command_is_skipped_if_both_functions_of_an_index_stop(
     with started(tmp_path, previous) as group:
         assert "is damaged" in stop_reason(group)
         assert group.status().failed_command == failed - stops_earlier
-    assert "only the higher `failed_command`, and start the program that has" in OPERATING
+    assert "start the one with the higher `failed_command`" in OPERATING
     with started(tmp_path, changed) as group:
         stop_reason(group)
         group.skip_command(failed)

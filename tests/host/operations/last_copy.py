@@ -273,7 +273,7 @@ class LastCopy(Ledger):
         self.check()
         self.assertIn("1:paid", ask(1, "in 2 list"))
 
-    def test_hosts_that_each_lack_another_group_are_backed_up_group_by_group(self) -> None:
+    def test_hosts_that_each_lack_some_group_are_backed_up_group_by_group(self) -> None:
         """Follows "A lost database". The hosts stand for ones that cannot open some groups."""
         hosts = (1, 2, 3)
         intact = {1: (2, 3), 2: (1,), 3: (1, 2)}
@@ -288,7 +288,7 @@ class LastCopy(Ledger):
         wait_until("a write", lambda: ask(1, "in 2 add paid")[0] == "ok")
         wait_until("a write", lambda: ask(1, "in 3 add paid")[0] == "ok")
         self.cluster.stop(*hosts)
-        for advice in ("those that have no quorum", "Back up each group with `--group`"):
+        for advice in ("no quorum, with `--group`", "Back up each group with `--group`"):
             self.assertIn(advice, ON_DEMAND_PAGE)
         self.tool("recover", "continue", self.data(1), "--group", 3, "--yes")
         for host in hosts:
