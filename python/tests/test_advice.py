@@ -3,12 +3,24 @@
 import dataclasses
 import enum
 import sqlite3
+import subprocess
+import sys
 from contextlib import closing
 from pathlib import Path
 
 import pytest
 from processes import wait_until
-from sqlite_support import Scripted, Trio, query, restored, sql, started, with_scripts
+from sqlite_support import (
+    Scripted,
+    Trio,
+    committed,
+    move_aside,
+    query,
+    restored,
+    sql,
+    started,
+    with_scripts,
+)
 
 import raftcore as raft
 from raftcore.codecs import MsgspecCodec
@@ -174,6 +186,37 @@ def test_the_later_command_is_skipped_if_both_functions_of_an_index_stop(
         assert query(group, "PRAGMA integrity_check") == [("ok",)]
 
 
+def test_an_acknowledged_command_that_is_skipped_after_a_rebuild_is_proposed_again(tmp_path):
+    schema = "CREATE TABLE t (n); CREATE INDEX i ON t (n) WHERE norm(n) = n"
+    previous, changed = with_function(str.lower, schema), with_function(str.upper, schema)
+    payment = "UPDATE t SET n = 42 || n WHERE rowid = 1"
+    with started(tmp_path, previous) as group:
+        group.propose(sql("INSERT INTO t VALUES ('TEA')"))
+    with started(tmp_path, changed) as group:
+        group.propose(sql("INSERT INTO t VALUES ('milk')"))
+        group.snapshot()
+        group.propose(sql("UPDATE t SET n = 'rum' WHERE rowid = 2"))
+    with started(tmp_path, previous) as group:
+        group.propose(sql(payment))
+    move_aside(tmp_path / "db")
+    with started(tmp_path, previous) as group:
+        assert "is damaged" in stop_reason(group)
+        earlier = group.status().failed_command
+    with started(tmp_path, changed) as group:
+        assert "is damaged" in stop_reason(group)
+        assert group.status().failed_command > earlier
+        assert "save it with `raftcore log show` before the skip" in OPERATING
+        show = [Path(sys.executable).with_name("raftcore"), "log", "show", tmp_path / "log"]
+        assert payment in subprocess.check_output(show, text=True, timeout=60)
+        group.skip_command(group.status().failed_command)
+    with started(tmp_path, changed) as group:
+        group.propose(sql("REINDEX i"))
+        assert query(group, "SELECT n FROM t") == [("TEA",), ("rum",)]
+        group.propose(sql(payment))
+        assert query(group, "SELECT n FROM t") == [("42TEA",), ("rum",)]
+        assert query(group, "PRAGMA integrity_check") == [("ok",)]
+
+
 @pytest.mark.parametrize("kept", [str.lower, str.upper])
 def test_reindex_cures_an_index_that_was_written_with_a_changed_function(tmp_path, kept):
     schema = "CREATE TABLE t (n); CREATE INDEX i ON t (norm(n))"
@@ -228,3 +271,23 @@ def test_an_export_with_a_damaged_index_is_imported_after_a_reindex(tmp_path):
     import_file(tmp_path / "export", kind, tmp_path / "backup")
     with restored(tmp_path / "backup", kind, count=1) as [group]:
         assert query(group, "SELECT n FROM t") == [("needle",)]
+
+
+def test_a_damaged_value_that_a_reindex_hides_is_corrected_from_another_copy(tmp_path):
+    kind = with_scripts("CREATE TABLE t (id INTEGER PRIMARY KEY, n); CREATE INDEX i ON t (n)")
+    table = "SELECT id, n FROM t NOT INDEXED"
+    with started(tmp_path, kind) as group:
+        group.propose(sql("INSERT INTO t VALUES (10, 'hay'), (20, 'needle')"))
+    # The table has the file's first copy of the value.
+    damaged = (tmp_path / "db").read_bytes().replace(b"needle", b"Needle", 1)
+    (tmp_path / "export").write_bytes(damaged)
+    with closing(sqlite3.connect(tmp_path / "export")) as export:
+        assert "missing from index i" in export.execute("PRAGMA integrity_check").fetchone()[0]
+        export.execute("REINDEX")
+        assert export.execute("PRAGMA integrity_check").fetchall() == [("ok",)]
+        [(id, value)] = set(committed(tmp_path / "db", table)) - set(export.execute(table))
+        export.execute("UPDATE t SET n = ? WHERE id = ?", (value, id))
+        export.commit()
+    import_file(tmp_path / "export", kind, tmp_path / "backup")
+    with restored(tmp_path / "backup", kind, count=1) as [group]:
+        assert query(group, table) == [(10, "hay"), (20, "needle")]

@@ -285,9 +285,11 @@ class LastCopy(Ledger):
         self.start(*hosts, first_start="found", groups=groups())
         self.ready(*hosts)
         self.check()
-        wait_until("a write", lambda: ask(1, "in 2 add paid")[0] == "ok")
         wait_until("a write", lambda: ask(1, "in 3 add paid")[0] == "ok")
-        self.cluster.stop(*hosts)
+        # Host 1 misses this write, so a recovery without `--group` would lose it.
+        self.cluster.stop(1)
+        wait_until("a write", lambda: ask(3, "in 2 add paid")[0] == "ok")
+        self.cluster.stop(2, 3)
         for advice in ("no quorum, with `--group`", "Back up each group with `--group`"):
             self.assertIn(advice, ON_DEMAND_PAGE)
         self.tool("recover", "continue", self.data(1), "--group", 3, "--yes")
