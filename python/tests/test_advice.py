@@ -3,8 +3,6 @@
 import dataclasses
 import enum
 import sqlite3
-import subprocess
-import sys
 from contextlib import closing
 from pathlib import Path
 
@@ -13,7 +11,6 @@ from processes import wait_until
 from sqlite_support import (
     Scripted,
     Trio,
-    committed,
     move_aside,
     query,
     restored,
@@ -83,6 +80,36 @@ def test_the_cure_for_slots_keeps_the_commands_that_depended_on_them(tmp_path, c
         group = host.group(shop := Cured())
         shop.set_stock(stock)
         assert group.read(lambda it: (it.stock, it.orders)) == (3, ["first", "second"])
+
+
+def test_restore_joins_the_copies_of_a_shared_container(tmp_path):
+    class Jobs(raft.ReplicatedObject):
+        def __init__(self):
+            self.queue = self.same_queue = []
+
+        @raft.replicated
+        def add(self, job):
+            self.queue.append(job)
+
+        def save(self):
+            """Store copies, as a group of format 1 does."""
+            return {"queue": list(self.queue), "same_queue": list(self.same_queue)}
+
+    class Joining(Jobs):
+        def restore(self, snapshot):
+            super().restore(snapshot)
+            self.same_queue = self.queue
+
+    with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}) as host:
+        group = host.group(jobs := Jobs())
+        jobs.add("first")
+        group.snapshot()
+        jobs.add("second")
+        group.close()
+        for kind, expected in ((Jobs, ["first"]), (Joining, ["first", "second"])):
+            group = host.group(kind())
+            assert group.read(lambda it: it.same_queue) == expected
+            group.close()
 
 
 def test_new_enum_values_are_kept_once_members_have_applied_them(tmp_path):
@@ -189,7 +216,6 @@ def test_the_later_command_is_skipped_if_both_functions_of_an_index_stop(
 def test_an_acknowledged_command_that_is_skipped_after_a_rebuild_is_proposed_again(tmp_path):
     schema = "CREATE TABLE t (n); CREATE INDEX i ON t (n) WHERE norm(n) = n"
     previous, changed = with_function(str.lower, schema), with_function(str.upper, schema)
-    payment = "UPDATE t SET n = 42 || n WHERE rowid = 1"
     with started(tmp_path, previous) as group:
         group.propose(sql("INSERT INTO t VALUES ('TEA')"))
     with started(tmp_path, changed) as group:
@@ -197,7 +223,7 @@ def test_an_acknowledged_command_that_is_skipped_after_a_rebuild_is_proposed_aga
         group.snapshot()
         group.propose(sql("UPDATE t SET n = 'rum' WHERE rowid = 2"))
     with started(tmp_path, previous) as group:
-        group.propose(sql(payment))
+        group.propose(sql("UPDATE t SET n = 42 || n WHERE rowid = 1"))
     move_aside(tmp_path / "db")
     with started(tmp_path, previous) as group:
         assert "is damaged" in stop_reason(group)
@@ -205,14 +231,13 @@ def test_an_acknowledged_command_that_is_skipped_after_a_rebuild_is_proposed_aga
     with started(tmp_path, changed) as group:
         assert "is damaged" in stop_reason(group)
         assert group.status().failed_command > earlier
-        assert "save it with `raftcore log show` before the skip" in OPERATING
-        show = [Path(sys.executable).with_name("raftcore"), "log", "show", tmp_path / "log"]
-        assert payment in subprocess.check_output(show, text=True, timeout=60)
+        assert "before the skip, save what `group.failed_command()` returns" in OPERATING
+        saved = group.failed_command()
         group.skip_command(group.status().failed_command)
     with started(tmp_path, changed) as group:
         group.propose(sql("REINDEX i"))
         assert query(group, "SELECT n FROM t") == [("TEA",), ("rum",)]
-        group.propose(sql(payment))
+        group.propose(saved)
         assert query(group, "SELECT n FROM t") == [("42TEA",), ("rum",)]
         assert query(group, "PRAGMA integrity_check") == [("ok",)]
 
@@ -273,7 +298,7 @@ def test_an_export_with_a_damaged_index_is_imported_after_a_reindex(tmp_path):
         assert query(group, "SELECT n FROM t") == [("needle",)]
 
 
-def test_a_damaged_value_that_a_reindex_hides_is_corrected_from_another_copy(tmp_path):
+def test_a_damaged_value_that_a_reindex_hides_is_found_through_the_index(tmp_path):
     kind = with_scripts("CREATE TABLE t (id INTEGER PRIMARY KEY, n); CREATE INDEX i ON t (n)")
     table = "SELECT id, n FROM t NOT INDEXED"
     with started(tmp_path, kind) as group:
@@ -283,9 +308,10 @@ def test_a_damaged_value_that_a_reindex_hides_is_corrected_from_another_copy(tmp
     (tmp_path / "export").write_bytes(damaged)
     with closing(sqlite3.connect(tmp_path / "export")) as export:
         assert "missing from index i" in export.execute("PRAGMA integrity_check").fetchone()[0]
+        indexed = set(export.execute("SELECT id, n FROM t INDEXED BY i"))
         export.execute("REINDEX")
         assert export.execute("PRAGMA integrity_check").fetchall() == [("ok",)]
-        [(id, value)] = set(committed(tmp_path / "db", table)) - set(export.execute(table))
+        [(id, value)] = indexed - set(export.execute(table))
         export.execute("UPDATE t SET n = ? WHERE id = ?", (value, id))
         export.commit()
     import_file(tmp_path / "export", kind, tmp_path / "backup")
