@@ -88,8 +88,8 @@ def test_restore_joins_the_copies_of_a_shared_container(tmp_path):
             self.queue = self.same_queue = []
 
         @raft.replicated
-        def add(self, job):
-            self.queue.append(job)
+        def add(self, job, reference):
+            getattr(self, reference).append(job)
 
         def save(self):
             """Store copies, as a group of format 1 does."""
@@ -98,18 +98,22 @@ def test_restore_joins_the_copies_of_a_shared_container(tmp_path):
     class Joining(Jobs):
         def restore(self, snapshot):
             super().restore(snapshot)
-            self.same_queue = self.queue
+            self.queue = self.same_queue = sorted({*self.queue, *self.same_queue})
 
     with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}) as host:
         group = host.group(jobs := Jobs())
-        jobs.add("first")
+        jobs.add(1, "queue")
         group.snapshot()
-        jobs.add("second")
         group.close()
-        for kind, expected in ((Jobs, ["first"]), (Joining, ["first", "second"])):
-            group = host.group(kind())
-            assert group.read(lambda it: it.same_queue) == expected
-            group.close()
+        group = host.group(jobs := Jobs())
+        jobs.add(2, "queue")
+        jobs.add(3, "same_queue")
+        assert group.read(lambda it: (it.queue, it.same_queue)) == ([1, 2], [1, 3])
+        group.snapshot()
+        group.close()
+        group = host.group(jobs := Joining())
+        jobs.add(4, "queue")
+        assert group.read(lambda it: it.same_queue) == [1, 2, 3, 4]
 
 
 def test_new_enum_values_are_kept_once_members_have_applied_them(tmp_path):
