@@ -169,9 +169,9 @@ extern "C" {
 /// The major version of this header; raised for incompatible changes.
 #define RAFTCORE_VERSION_MAJOR 0
 /// The minor version of this header; raised for compatible additions.
-#define RAFTCORE_VERSION_MINOR 1
+#define RAFTCORE_VERSION_MINOR 2
 /// The patch version of this header; raised for compatible releases that keep the minor version.
-#define RAFTCORE_VERSION_PATCH 9
+#define RAFTCORE_VERSION_PATCH 0
 
 /// Returns the version of the linked library as a static string, "major.minor.patch".
 const char *raftcore_version(void);

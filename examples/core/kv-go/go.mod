@@ -3,7 +3,7 @@ module github.com/raftcore/raftcore/examples/core/kv-go
 go 1.27.0
 
 require (
-	github.com/raftcore/raftcore/bindings/go v0.1.9
+	github.com/raftcore/raftcore/bindings/go v0.2.0
 	go.etcd.io/etcd/client/pkg/v3 v3.7.5
 	go.etcd.io/etcd/server/v3 v3.7.5
 	go.etcd.io/raft/v3 v3.7.0

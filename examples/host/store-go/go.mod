@@ -2,4 +2,4 @@ module github.com/raftcore/raftcore/examples/host/store-go
 
 go 1.27.0
 
-require github.com/raftcore/raftcore/bindings/go v0.1.9
+require github.com/raftcore/raftcore/bindings/go v0.2.0

@@ -64,7 +64,7 @@ pub fn vote_result(voters: &[NodeId], vote: impl Fn(NodeId) -> Option<bool>) -> 
 }
 
 #[inline(never)]
-fn by_selection(mut indexes: SmallVec<[Index; STACK_VOTERS]>) -> Index {
+fn by_selection(mut indexes: SmallVec<Index, STACK_VOTERS>) -> Index {
     // Select the index at offset `half` in descending order. It is the highest index that a
     // majority of the voters has reached.
     let half = indexes.len() / 2;

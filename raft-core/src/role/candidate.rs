@@ -8,7 +8,7 @@ use crate::ids::NodeId;
 #[derive(Debug, Default)]
 pub(crate) struct Candidate {
     /// Each member that has responded and whether it granted its vote, sorted by id.
-    votes: SmallVec<[(NodeId, bool); 4]>,
+    votes: SmallVec<(NodeId, bool), 4>,
 }
 
 impl Candidate {

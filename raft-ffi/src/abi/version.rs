@@ -5,11 +5,11 @@ use std::ffi::{CStr, c_char};
 /// The major version of this header; raised for incompatible changes.
 pub const RAFTCORE_VERSION_MAJOR: u32 = 0;
 /// The minor version of this header; raised for compatible additions.
-pub const RAFTCORE_VERSION_MINOR: u32 = 1;
+pub const RAFTCORE_VERSION_MINOR: u32 = 2;
 /// The patch version of this header; raised for compatible releases that keep the minor version.
-pub const RAFTCORE_VERSION_PATCH: u32 = 9;
+pub const RAFTCORE_VERSION_PATCH: u32 = 0;
 
-const TEXT: &CStr = c"0.1.9";
+const TEXT: &CStr = c"0.2.0";
 const NUMBER: u32 =
     RAFTCORE_VERSION_MAJOR * 1_000_000 + RAFTCORE_VERSION_MINOR * 1_000 + RAFTCORE_VERSION_PATCH;
 
@@ -36,6 +36,6 @@ mod tests {
         assert_eq!(RAFTCORE_VERSION_MAJOR, number(env!("CARGO_PKG_VERSION_MAJOR")));
         assert_eq!(RAFTCORE_VERSION_MINOR, number(env!("CARGO_PKG_VERSION_MINOR")));
         assert_eq!(RAFTCORE_VERSION_PATCH, number(env!("CARGO_PKG_VERSION_PATCH")));
-        assert_eq!(raftcore_version_number(), 1_009);
+        assert_eq!(raftcore_version_number(), 2_000);
     }
 }

@@ -6,7 +6,7 @@ require (
 	github.com/prometheus/client_golang v1.25.0
 	github.com/prometheus/client_model v0.6.3
 	github.com/prometheus/common v0.75.0
-	github.com/raftcore/raftcore/bindings/go v0.1.9
+	github.com/raftcore/raftcore/bindings/go v0.2.0
 )
 
 require (

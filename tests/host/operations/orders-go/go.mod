@@ -2,6 +2,6 @@ module github.com/raftcore/raftcore/tests/host/operations/orders-go
 
 go 1.27.0
 
-require github.com/raftcore/raftcore/bindings/go v0.1.9
+require github.com/raftcore/raftcore/bindings/go v0.2.0
 
 replace github.com/raftcore/raftcore/bindings/go => ../../../../bindings/go
