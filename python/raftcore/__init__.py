@@ -9,8 +9,10 @@ raft.
 simulates whole clusters.
 """
 
+import atexit
 from collections.abc import Sequence
 
+from . import _enums, _errors, _exit
 from ._core.snapshots import SnapshotWriter
 from ._enums import (
     ConfChangeKind,
@@ -52,6 +54,7 @@ from ._errors import (
     Unavailable,
     UsageError,
 )
+from ._host import exit as _host_exit
 from ._host.blocking import Host
 from ._host.native import (
     At,
@@ -65,6 +68,7 @@ from ._host.native import (
     Session,
     Tls,
     Verification,
+    _before_exit,
     inspect_survivor,
     recover_lost_quorum,
     recover_survivor,
@@ -102,13 +106,12 @@ from ._raftcore import (
     __version__,
 )
 
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from ._core.storage import Storage
-    from ._host.backups import restore_backup
-    from ._host.lead import LeaderWork
-    from ._host.sharing.blocking import Connection, connect
-    from ._host.sharing.owner import Sharing, share
+# These modules are slow to import, and most programs need none of them.
+lazy from ._core.storage import Storage
+lazy from ._host.backups import restore_backup
+lazy from ._host.lead import LeaderWork
+lazy from ._host.sharing.blocking import Connection, connect
+lazy from ._host.sharing.owner import Sharing, share
 
 __all__ = [
     "AppliedConfChange",
@@ -206,39 +209,20 @@ __all__ = [
 
 def _settle() -> None:
     # Set `__module__`, so that tracebacks and pickles name the public module. The native classes
-    # already have that module name.
-    for name in __all__:
-        thing = globals().get(name)
-        if isinstance(thing, type) and thing.__module__ != "raftcore":
-            thing.__module__ = "raftcore"
+    # and the lazily imported ones set it themselves.
+    for name, thing in (*vars(_enums).items(), *vars(_errors).items()):
+        if name in __all__:
+            thing.__module__ = __name__
+    for kind in (Codec, Host, ReplicatedObject, SnapshotWriter, StateMachine):
+        kind.__module__ = __name__
     Sequence.register(Entries)  # pyright: ignore
+
+    # `atexit` runs the latest handler first, so these follow the program's. Their own modules
+    # cannot register them: `-X lazy_imports=all` would delay that until the first host opens.
+    atexit.register(_exit.run_handlers)
+    # This still runs if Ctrl-C interrupts `close_all`. As native code, it cannot be interrupted.
+    atexit.register(_before_exit)
+    atexit.register(_host_exit.close_all)
 
 
 _settle()
-
-
-def __getattr__(name: str) -> object:
-    # These names are imported lazily: their modules are slow to import, and most programs need
-    # none.
-    if name == "Storage":
-        from ._core.storage import Storage  # noqa: PLC0415
-
-        Storage.__module__ = __name__
-        return Storage
-    if name == "LeaderWork":
-        from ._host.lead import LeaderWork  # noqa: PLC0415
-
-        return LeaderWork
-    if name == "restore_backup":
-        from ._host.backups import restore_backup  # noqa: PLC0415
-
-        return restore_backup
-    if name in ("Connection", "connect"):
-        from ._host.sharing import blocking  # noqa: PLC0415
-
-        return getattr(blocking, name)
-    if name in ("Sharing", "share"):
-        from ._host.sharing import owner  # noqa: PLC0415
-
-        return getattr(owner, name)
-    raise AttributeError(f"module 'raftcore' has no attribute {name!r}")

@@ -1,15 +1,10 @@
 """The exceptions of raftcore. Their classes reflect how the caller should react. All exceptions can
 be pickled."""
 
-from __future__ import annotations
+from collections.abc import Iterable
+lazy from typing import Any
 
 from ._enums import ConfChangeRefusal, DropReason, FolderErrorReason, RefusalReason
-
-# Do not import `typing` at run time: it is slow to import.
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable
-    from typing import Any
 
 
 class RaftError(Exception):

@@ -1,6 +1,5 @@
 """What hosts and nodes need when the program exits."""
 
-import atexit
 import contextlib
 import io
 import sys
@@ -14,8 +13,8 @@ handlers: list[Callable[[], None]] = []
 _replaced: list[object] = []
 
 
-@atexit.register
-def _run_handlers() -> None:
+def run_handlers() -> None:
+    """Call the `handlers`."""
     for handler in handlers:
         handler()
 

@@ -1,14 +1,8 @@
 """Passes a snapshot's bytes in pieces. The native streams copy what they get, because they work
 without the GIL, and one buffer can be as large as the state."""
 
-from __future__ import annotations
-
 import io
-
-# Do not import `typing` at run time: it is slow to import.
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Buffer, Callable
+from collections.abc import Buffer, Callable
 
 PIECE_BYTES = 1 << 18
 

@@ -4,24 +4,20 @@ A `ThreadPoolExecutor` refuses calls once the main thread has returned, although
 keep the program running. It also keeps the process from ending while a call hangs.
 """
 
-from __future__ import annotations
-
 import atexit
 import re
 import threading
 import time
 import weakref
+from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import suppress
 from functools import partial
 from queue import SimpleQueue
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ._errors import StoppedError
 from ._exit import handlers, unbuffer
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 # How long the exit waits for the calls of all workers together.
 _EXIT_SECONDS = 5.0

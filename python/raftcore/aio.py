@@ -10,16 +10,15 @@ Alternatively, create the `Node` without `apply`, and drive it yourself with
 `async for ready in node`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging
 import os
 from collections import deque
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Buffer, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Self
+from types import TracebackType
+from typing import Any, Self
 
 from . import (
     AppliedConfChange,
@@ -70,10 +69,6 @@ from ._functions import check_not_generator
 from ._host.aio import Group, Host, Session, replicated, restore_backup
 from ._host.sharing.aio import Connection, connect
 from ._worker import WorkerStoppedError
-
-if TYPE_CHECKING:
-    from collections.abc import Buffer
-    from types import TracebackType
 
 __all__ = [
     "Connection",

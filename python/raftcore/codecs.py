@@ -3,8 +3,6 @@
 It needs msgspec, which the extra `raftcore[msgspec]` installs.
 """
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """A replicated SQLite database: subclass `Database`, and write the schema and `apply`."""
 
-from __future__ import annotations
-
 import logging
 import shutil
 import sqlite3

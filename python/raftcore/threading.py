@@ -5,18 +5,17 @@ instead of a coroutine. `apply`, `restore`, `snapshot` and the futures' callback
 node's thread, and must not wait for the node.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os
 import threading
-from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator
+from collections.abc import Awaitable, Buffer, Callable, Coroutine, Iterable, Iterator
 from concurrent.futures import Future
 from contextvars import copy_context
 from functools import partial
 from queue import SimpleQueue
-from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, Self, TypeVar
+from types import TracebackType
+from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 from weakref import WeakSet
 
 from . import (
@@ -39,10 +38,6 @@ from . import (
     aio,
 )
 from ._worker import is_executor_stopped, is_thread_refused, run_in_new_worker
-
-if TYPE_CHECKING:
-    from collections.abc import Buffer
-    from types import TracebackType
 
 __all__ = ["Node"]
 

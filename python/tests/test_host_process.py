@@ -72,6 +72,26 @@ def test_an_unclosed_host_is_closed_at_exit(tmp_path):
         assert (result.returncode, result.stdout) == (0, f"{total}\n"), result.stderr
 
 
+def test_hosts_close_after_the_exit_handlers_if_all_imports_are_lazy(tmp_path, monkeypatch):
+    monkeypatch.setenv("PYTHON_LAZY_IMPORTS", "all")
+    program = """
+        import atexit
+        atexit.register(lambda: print(group.propose(2), raftcore.NotLeader.__module__))
+        host, group = start()
+        group.propose(5)
+    """
+    result = run(tmp_path, program)
+    assert (result.returncode, result.stdout) == (0, "7 raftcore\n"), result.stderr
+
+
+def test_opening_a_host_imports_logging_before_a_host_thread_needs_it(tmp_path):
+    program = """
+        with raftcore.Host(sys.argv[1], id=1, members={1: "127.0.0.1:0"}):
+            print("logging" in sys.modules)
+    """
+    assert run(tmp_path, program).stdout == "True\n"
+
+
 def test_a_garbage_collected_host_is_closed_with_a_warning(tmp_path):
     program = """
         group = start()[1]

@@ -1,13 +1,14 @@
 """Tests that modules in python/raftcore and python/src import only from allowed layers, and form no
 import cycle.
 
-Every import counts, even one inside a function or under TYPE_CHECKING. The `.pyi` stubs are exempt,
-because they describe the single native module, which returns objects of both the core and the host.
+Every import counts, even one that is lazy. The `.pyi` stubs are exempt, because they describe the
+single native module, which returns objects of both the core and the host.
 """
 
 import ast
 import graphlib
 import importlib
+import inspect
 import pickle
 import re
 from pathlib import Path
@@ -130,3 +131,14 @@ def test_type_hints_of_events_and_local_networks_name_the_public_classes():
     hints = {kind: get_type_hints(kind) for kind in aio.Event.__args__}
     assert hints[aio.SnapshotRestored]["position"] is Position
     assert get_type_hints(aio.LocalNetwork.join)["node"] is aio.Node
+
+
+@pytest.mark.parametrize("name", ["", ".aio", ".codecs", ".sqlite", ".testing", ".threading"])
+def test_public_annotations_can_be_evaluated(name):
+    """`inspect.signature` evaluates them, so they must not name what only a stub defines."""
+    module = importlib.import_module(f"raftcore{name}")
+    for value in (getattr(module, it) for it in module.__all__):
+        members = vars(value).values() if isinstance(value, type) else ()
+        for it in (value, *(getattr(it, "fget", it) for it in members)):
+            if inspect.isfunction(it) or inspect.isclass(it):
+                get_type_hints(it)

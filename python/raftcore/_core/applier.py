@@ -5,26 +5,30 @@ The core limits the entries that it hands out and that are not applied yet to
 `Config.max_committed_bytes_per_ready`. The others stay in the log.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time
+from collections.abc import Callable, Mapping
 from contextvars import ContextVar
 from dataclasses import dataclass
 from inspect import isawaitable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from .._errors import StoppedError
-from .._raftcore import Snapshot, StorageApply
+from .._raftcore import (
+    ConfChange,
+    ConfChangeV2,
+    Config,
+    ConfState,
+    Entries,
+    Entry,
+    RawNode,
+    Snapshot,
+    StorageApply,
+)
 from .._worker import WorkerStoppedError
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
-
-    from .._raftcore import ConfChange, ConfChangeV2, Config, ConfState, Entries, Entry, RawNode
-    from .compactor import Compactor
-    from .turns import Turns
+from .compactor import Compactor
+from .turns import Turns
 
 _log = logging.getLogger("raftcore")
 

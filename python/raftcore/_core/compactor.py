@@ -1,22 +1,23 @@
 """Decides when an `aio.Node` takes a snapshot, stores the snapshot, and shortens the log."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging
-from typing import TYPE_CHECKING
+from collections.abc import Buffer
+from concurrent.futures import Future
 
 from .._errors import SnapshotOutOfDate
-from .._raftcore import ConfState, DurableStorage, Entry
+from .._raftcore import (
+    AppliedConfChange,
+    Config,
+    ConfState,
+    DurableStorage,
+    Entry,
+    RawNode,
+    Snapshot,
+)
 from .._worker import Worker
-
-if TYPE_CHECKING:
-    from collections.abc import Buffer
-    from concurrent.futures import Future
-
-    from .._raftcore import AppliedConfChange, Config, RawNode, Snapshot
-    from .node_log import NodeLog
+from .node_log import NodeLog
 
 _log = logging.getLogger("raftcore")
 

@@ -1,7 +1,5 @@
 """The events that an `aio.Node` reports to its subscribers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from .._enums import Role

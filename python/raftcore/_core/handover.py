@@ -5,16 +5,11 @@ It cannot know which member is healthy, so it tries each voter once. If none is,
 therefore comes to rest.
 """
 
-from __future__ import annotations
-
 import logging
-from typing import TYPE_CHECKING
 
 from .._enums import Role
-
-if TYPE_CHECKING:
-    from .._raftcore import Config, RawNode
-    from .node_log import NodeLog
+from .._raftcore import Config, RawNode
+from .node_log import NodeLog
 
 _log = logging.getLogger("raftcore")
 

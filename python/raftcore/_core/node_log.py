@@ -1,12 +1,12 @@
 """The log of an `aio.Node`, and the worker thread that does its disk I/O."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import errno
 import logging
-from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
+from collections.abc import Callable
+from concurrent.futures import Future
+from typing import Any, Protocol, runtime_checkable
 
 from .._enums import FolderErrorReason
 from .._errors import FolderError, StoppedError
@@ -21,10 +21,6 @@ from .._raftcore import (
 )
 from .._worker import Worker
 from .turns import Turns
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from concurrent.futures import Future
 
 _log = logging.getLogger("raftcore")
 

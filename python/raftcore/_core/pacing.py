@@ -6,14 +6,8 @@ at most `Config.max_inflight_messages` further appends. So a node that replays a
 takes entries, as fast as it applies old ones. Heartbeats and votes are answered as usual.
 """
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING
-
 from .._enums import MessageKind
-
-if TYPE_CHECKING:
-    from .._raftcore import Message, Ready
+from .._raftcore import Message, Ready
 
 
 class Pacing:

@@ -1,17 +1,12 @@
 """The callers of an `aio.Node` that wait for their entries to be applied."""
 
-from __future__ import annotations
-
 import asyncio
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from .._errors import OutcomeUnknown
+from .._raftcore import Entries, Position
 from .futures import fail
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
-
-    from .._raftcore import Entries, Position
 
 
 class Proposals:

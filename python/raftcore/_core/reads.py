@@ -4,17 +4,12 @@ Each ReadIndex request costs a round of messages. One request therefore serves a
 before it. Reads that begin while a request is in flight wait for the next request.
 """
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 from collections import deque
-from typing import TYPE_CHECKING
+from collections.abc import Callable
 
 from .futures import fail
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 Batch = list[asyncio.Future[int]]
 

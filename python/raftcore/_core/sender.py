@@ -1,19 +1,14 @@
 """Passes the outgoing messages of an `aio.Node` to the application's transport."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
+from typing import Any, Protocol, runtime_checkable
 
 from .._enums import MessageKind, SnapshotStatus
 from .._errors import FolderError
-from .._raftcore import Message
-
-if TYPE_CHECKING:
-    from .._raftcore import RawNode
-    from .node_log import NodeLog
+from .._raftcore import Message, RawNode
+from .node_log import NodeLog
 
 _log = logging.getLogger("raftcore")
 

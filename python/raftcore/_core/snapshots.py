@@ -1,19 +1,12 @@
 """File objects for snapshots that need not fit into memory."""
 
-from __future__ import annotations
-
 import io
 import threading
+from collections.abc import Buffer
+from types import TracebackType
 
 from .._pieces import PIECE_BYTES, read_all, write_all
-
-# Do not import `typing` at run time: it is slow to import.
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Buffer
-    from types import TracebackType
-
-    from .._raftcore import Snapshot, _SnapshotReader, _SnapshotWriter
+from .._raftcore import Snapshot, _SnapshotReader, _SnapshotWriter
 
 
 class SnapshotWriter(io.BufferedIOBase):

@@ -50,3 +50,6 @@ class Storage(Protocol):
         Raise SnapshotTemporarilyUnavailable while the snapshot is being created.
         """
         ...
+
+
+Storage.__module__ = "raftcore"

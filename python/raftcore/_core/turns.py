@@ -4,8 +4,6 @@ The two may share a database, or even a connection. The library's own storages n
 neither does one that declares `shares_nothing`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 

@@ -1,7 +1,5 @@
 """The host for asyncio: `raftcore.Host` with coroutine methods."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os
@@ -9,8 +7,8 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from functools import partial
 from os import PathLike
 from threading import Event
+from types import TracebackType
 from typing import (
-    TYPE_CHECKING,
     Any,
     Concatenate,
     Generic,
@@ -27,25 +25,13 @@ from .._errors import NotAccepted, OutcomeUnknown, RaftError, UsageError
 from .._worker import is_executor_stopped, run_in_new_worker
 from . import backups, blocking
 from .lead import FAILED, PAUSE_SECONDS, WATCH_SECONDS
-from .native import HostEvent, Tls, _Mailbox
+from .native import Group as _Group
+from .native import GroupStatus, HostEvent, MetricValues, Restored, Tls, Verification, _Mailbox
 from .openings import check_arguments
+from .protocols import _Applies, _Readable, _Writable
 from .replicated import ReplicatedObject
 from .replicated import replicated as _replicated
 from .state_machine import StateMachine, log_failure
-
-if TYPE_CHECKING:
-    from types import TracebackType
-
-    from .native import Group as _Group
-    from .native import (
-        GroupStatus,
-        MetricValues,
-        Restored,
-        Verification,
-        _Applies,
-        _Readable,
-        _Writable,
-    )
 
 _Machine_co = TypeVar("_Machine_co", covariant=True, default=Any)
 _Command = TypeVar("_Command")

@@ -4,25 +4,18 @@ Only the thread that calls the backup or restore function uses the file, so the 
 touched after that call returns or raises.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import io
 import os
+from collections.abc import Generator, Mapping
+lazy from threading import Event
+lazy from typing import Any
 
-from .native import _restore_backup
+from .native import Group, Restored, _restore_backup
+lazy from .protocols import _Readable, _Writable
 
-# Do not import `typing` at run time: it is slow to import.
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Generator, Mapping
-    from threading import Event
-    from typing import Any
-
-    from .native import Group, Restored, _Readable, _Writable
-
-    _Path = str | os.PathLike[str]
+type _Path = str | os.PathLike[str]
 
 
 class _Stream:

@@ -1,38 +1,28 @@
 """The blocking `Host`, which turns a state machine into a replicated service."""
 
-from __future__ import annotations
-
 import contextlib
 import time
+from collections.abc import Callable, Iterable, Mapping
 from functools import partial
+from types import TracebackType
+lazy import logging
+lazy import warnings
+lazy from os import PathLike
+lazy from typing import Literal, Self
 
 from .._errors import RaftError, StoppedError
 from .._functions import check_not_async
 from .exit import open_hosts
 from .imports import check_restores, warn_of_imports
-from .native import _Host
+from .native import Group, HostEvent, MetricValues, Tls, _Host
 from .openings import Openings, check_arguments
 from .replicated import ReplicatedObject
 from .state_machine import StateMachine, log_failure, log_warning
-
-# Do not import `typing` at run time: it is slow to import.
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
-    from os import PathLike
-    from types import TracebackType
-    from typing import Literal, Self, TypeVar
-
-    from .native import Group, HostEvent, MetricValues, Tls
-
-    _Machine = TypeVar("_Machine", bound=StateMachine)
 
 
 def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callable[..., None]:
     """Create the callback that receives a host's events. The callback holds no reference to the
     host."""
-    import logging  # noqa: PLC0415
-
     if on_event is not None and not callable(on_event):
         raise TypeError(f"argument 'on_event' must be callable, not {type(on_event).__name__}")
     if on_event is not None:
@@ -55,13 +45,16 @@ def _receiver(id: int, on_event: Callable[[HostEvent], object] | None) -> Callab
         reported[hosts] = now
         return True
 
+    # This imports `logging` now. In a host's thread the import would delay the first event, and
+    # it could fail after the process has dropped its privileges.
+    levels = {"warning": logging.WARNING, "stopped": logging.ERROR}
+
     def receive(event: HostEvent) -> None:
-        levels = {"warning": 30, "stopped": 40}
+        level = levels.get(event.kind, logging.INFO)
         if event.kind == "waits" and event.voters and is_news(event.voters):
             # Log the event as a warning. If nothing were logged, a new cluster that is waiting for
             # a missing initial member would seem to hang.
-            levels["waits"] = 30
-        level = levels.get(event.kind, logging.INFO)
+            level = logging.WARNING
         logging.getLogger("raftcore").log(level, "host %d: %s", id, event)
         if event.kind == "warning":
             # The host warns of a callback that runs for long, but does not know the reason.
@@ -195,9 +188,9 @@ class Host:
         """The address on which this host listens, as `address:port`."""
         return self._get().address
 
-    def group(
-        self, machine: _Machine, *, id: int = 1, members: Mapping[int, str] | None = None
-    ) -> Group[_Machine]:
+    def group[Machine: StateMachine](
+        self, machine: Machine, *, id: int = 1, members: Mapping[int, str] | None = None
+    ) -> Group[Machine]:
         """Open a group with the given state machine, after restoring the stored state into that
         state machine.
 
@@ -210,12 +203,12 @@ class Host:
         """
         return self.groups({id: machine}, members=None if members is None else {id: members})[id]
 
-    def groups(
+    def groups[Machine: StateMachine](
         self,
-        machines: Mapping[int, _Machine],
+        machines: Mapping[int, Machine],
         *,
         members: Mapping[int, Mapping[int, str]] | None = None,
-    ) -> dict[int, Group[_Machine]]:
+    ) -> dict[int, Group[Machine]]:
         """Open many groups, either all of them or none. This is much faster than calling `group`
         for each.
 
@@ -229,7 +222,7 @@ class Host:
         opening = self._openings.begin(machines, members)
         try:
             opened = opening.wait(self, check=check)
-            groups: dict[int, Group[_Machine]] = {it.id: it for it in opened}
+            groups: dict[int, Group[Machine]] = {it.id: it for it in opened}
             for id, machine in machines.items():
                 if isinstance(machine, ReplicatedObject):
                     machine._group = groups[id]
@@ -282,8 +275,6 @@ class Host:
         native = getattr(self, "_native", None)
         if native is None or native.is_closed:
             return
-        import warnings  # noqa: PLC0415
-
         warnings.warn(f"unclosed {self!r}", ResourceWarning, stacklevel=2, source=self)
         # `close` fails if this finalizer runs in a host thread. The host then closes when the
         # program exits.

@@ -1,19 +1,13 @@
 """Functions that inspect a function's bytecode. They return None if the bytecode gives no definite
 answer."""
 
-from __future__ import annotations
-
 import ast
 import dis
 import inspect
 from contextlib import suppress
 from itertools import pairwise
 from types import CodeType, MethodType
-
-# Do not import `typing` at run time: it is slow to import.
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from typing import Any
+lazy from typing import Any
 
 # The answers of `has_return` are kept, because a file may be replaced while the program runs.
 _returns: dict[object, bool | None] = {}

@@ -5,8 +5,6 @@ hashes. Members with different releases compare these digests, so the format mus
 For speed, `src/host/digest.rs` writes the same format for plain values without cycles.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable
 from contextlib import suppress

@@ -4,20 +4,14 @@ Python lets no other thread import a module until its first import has ended. So
 for a host at its top level deadlocks if a callback imports that module, as `pickle.load` does.
 """
 
-from __future__ import annotations
-
 import sys
 from _thread import get_ident
+from collections.abc import Iterable, Iterator
+from types import FrameType
+lazy from typing import Any
 
 from .saving import read_snapshot
 from .state_machine import log_warning
-
-# Do not import `typing` at run time: it is slow to import.
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-    from types import FrameType
-    from typing import Any
 
 _TEXT = (
     "a thread waits for the import of %r, which cannot end while that module waits for the host: "

@@ -1,7 +1,5 @@
 """Runs leader-only work in a thread, for `Group.lead`."""
 
-from __future__ import annotations
-
 import os
 import threading
 from collections.abc import Callable

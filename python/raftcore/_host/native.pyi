@@ -6,10 +6,11 @@ from os import PathLike
 from pathlib import Path
 from threading import Event
 from types import GenericAlias
-from typing import Any, ClassVar, Generic, Literal, Protocol, Self, TypeVar, final, type_check_only
+from typing import Any, ClassVar, Generic, Literal, Self, TypeVar, final
 from uuid import UUID
 
 from .lead import LeaderWork
+from .protocols import _Applies, _Writable
 from .typed.codec import Codec
 
 __all__ = [
@@ -44,22 +45,8 @@ __all__ = [
 ]
 
 _Command = TypeVar("_Command")
-_Command_contra = TypeVar("_Command_contra", contravariant=True)
 _Machine_co = TypeVar("_Machine_co", covariant=True, default=Any)
 _Result = TypeVar("_Result")
-_Result_co = TypeVar("_Result_co", covariant=True)
-
-@type_check_only
-class _Applies(Protocol[_Command_contra, _Result_co]):
-    def apply(self, command: _Command_contra, at: At, /) -> _Result_co: ...
-
-@type_check_only
-class _Readable(Protocol):
-    def read(self, size: int, /) -> bytes | None: ...
-
-@type_check_only
-class _Writable(Protocol):
-    def write(self, data: bytes, /) -> int | None: ...
 
 def _before_exit() -> None: ...
 def _is_in_callback() -> bool: ...

@@ -1,22 +1,15 @@
 """Opens groups, for both the blocking host and the asyncio host."""
 
-from __future__ import annotations
-
 import weakref
+from collections.abc import Iterable, Mapping
 from itertools import compress
 
 from .._errors import RaftError, UsageError
+from .native import _Host, _Opening
 from .replicated import ReplicatedObject
 from .state_machine import StateMachine, check, log_warning
 
-# Do not import `typing` at run time: it is slow to import.
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
-
-    from .native import _Host, _Opening
-
-    _Machines = Mapping[int, StateMachine]
+type _Machines = Mapping[int, StateMachine]
 
 # The state machines that were already passed to a group, on any host, keyed by `id()`. They are
 # tracked here because a flag on the state machine itself would end up in its snapshots and copies.

@@ -1,27 +1,15 @@
 """`ReplicatedObject`: a state machine whose commands are method calls."""
 
-from __future__ import annotations
-
 from _thread import get_ident
+from collections.abc import Callable
 from functools import update_wrapper
+lazy import inspect
+lazy from typing import Any, Self
 
 from .._errors import UsageError
-from .native import _encode_state
+from .native import At, _encode_state
 from .state_machine import StateMachine, log_warning
-
-# Do not import `typing` at run time: it is slow to import.
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from inspect import Signature
-    from typing import Any, Protocol, Self
-
-    from .native import At
-
-    class _Group(Protocol):
-        """A blocking group or an asyncio group."""
-
-        def propose(self, command: Any) -> Any: ...
+lazy from .protocols import _Group
 
 
 class _Replicated:
@@ -29,7 +17,7 @@ class _Replicated:
 
     def __init__(self, method: Callable[..., Any]) -> None:
         self.method = method
-        self._signature: Signature | None = None
+        self._signature: inspect.Signature | None = None
         self.__wrapped__ = method
         self.__doc__ = method.__doc__
 
@@ -57,8 +45,6 @@ class _Replicated:
         """Check a method call's arguments before proposing it. Invalid arguments would raise in
         `apply`, which would stop all members."""
         if self._signature is None:
-            import inspect  # noqa: PLC0415
-
             self._signature = inspect.signature(self.method)
         self._signature.bind(instance, *arguments, **named)
 

@@ -5,32 +5,19 @@ None and empty bytes can be valid states. An empty snapshot is therefore refused
 application's code is clearly wrong, for example if `save` has no `return`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import gc
 import io
 import sys
+from collections.abc import Buffer, Callable
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
+lazy import logging
+lazy from typing import Any, BinaryIO
 
 from .._pieces import read_all, write_all
-from .native import _check_digest_is_wanted
-
-# Do not import `typing` at run time: it is slow to import.
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Buffer, Callable
-    from typing import Any, BinaryIO, Protocol
-
-    from .native import _SnapshotInput, _SnapshotOutput
-
-    class _Machine(Protocol):
-        """The methods of a StateMachine that this module calls."""
-
-        def save(self) -> Any: ...
-        def restore(self, snapshot: Any) -> None: ...
-        def restore_from(self, file: BinaryIO) -> None: ...
-
+from .native import _check_digest_is_wanted, _SnapshotInput, _SnapshotOutput
+lazy from .bytecode import assigned_by, does_nothing, has_return, names, uses_argument
+lazy from .protocols import _Machine
 
 _BUFFER_BYTES = 1 << 18
 
@@ -44,8 +31,6 @@ def saved_state(machine: _Machine) -> Any:
     state = machine.save()
     if state is not None:
         return state
-    from .bytecode import has_return, names, uses_argument  # noqa: PLC0415
-
     name = type(machine).__qualname__
     if uses_argument(machine.restore) is False:
         return None
@@ -57,8 +42,6 @@ def saved_state(machine: _Machine) -> Any:
     unset = {key for key, value in vars(machine).items() if value is None}
     may_be_state = len(unset) == len(vars(machine)) or not unset.isdisjoint(names(machine.save))
     if not may_be_state and name not in _reported:
-        import logging  # noqa: PLC0415
-
         _reported.add(name)
         logging.getLogger("raftcore").warning(
             "%s.save returned None, so the snapshot contains none of its attributes. If they hold "
@@ -70,8 +53,6 @@ def saved_state(machine: _Machine) -> Any:
 
 def _is_stub_without_state(machine: _Machine) -> bool:
     """Whether `save` does nothing, and every attribute that `restore` assigns is None or empty."""
-    from .bytecode import assigned_by, does_nothing  # noqa: PLC0415
-
     values = (getattr(machine, name, None) for name in assigned_by(machine.restore))
     is_empty = all(it is None or (hasattr(it, "__len__") and not len(it)) for it in values)
     return is_empty and does_nothing(machine.save)
@@ -122,8 +103,6 @@ def check_written(write: object, result: object, *, is_empty: bool) -> None:
     check_has_run(name, result)
     if not is_empty:
         return
-    from .bytecode import does_nothing, uses_argument  # noqa: PLC0415
-
     is_state = isinstance(result, bytes | bytearray | str | list | tuple | dict | set)
     if (is_state and result) or (uses_argument(write) is False and not does_nothing(write)):
         raise TypeError(

@@ -1,21 +1,16 @@
 """The base class `StateMachine`, and the checks of its subclasses."""
 
-from __future__ import annotations
-
+from collections.abc import Callable
+from contextlib import suppress
 from types import FunctionType
+lazy import logging
+lazy from typing import Any, BinaryIO, ClassVar
 
 from .._functions import check_not_async, check_not_generator
-from .native import _decode, _encode_state
+from .native import At, _decode, _encode_state
 from .saving import check_has_run, saved_state
 from .typed.codec import Codec, WholeState
-
-# Do not import `typing` at run time: it is slow to import.
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from collections.abc import Callable
-    from typing import Any, BinaryIO, ClassVar
-
-    from .native import At
+lazy from .typed.parts import copied_part
 
 
 class StateMachine:
@@ -234,8 +229,6 @@ def has_timers(machine: StateMachine) -> bool:
     kind, names = type(machine), ("next_deadline", "on_deadline")
     missing = [name for name in names if getattr(kind, name) is getattr(StateMachine, name)]
     if len(missing) == 1:
-        import logging  # noqa: PLC0415
-
         text = "%s has no timers, because it has no method %s"
         logging.getLogger("raftcore").warning(text, kind.__qualname__, missing[0])
     return not missing
@@ -275,16 +268,12 @@ def _check_freeze_digest(machine: StateMachine) -> None:
 
 def log_failure(error: BaseException, text: str = "the state machine failed") -> None:
     """Log an exception from one of the program's callbacks, with its traceback."""
-    import logging  # noqa: PLC0415
-
     logging.getLogger("raftcore").error(text, exc_info=error)
 
 
 def log_warning(text: str) -> None:
     """Log a warning about a misuse of the API. Do not raise, because earlier releases
     accepted such use."""
-    import logging  # noqa: PLC0415
-
     logging.getLogger("raftcore").warning("%s", text)
 
 
@@ -302,8 +291,6 @@ def _warn_without_restore_from(machine: StateMachine, writer: str) -> None:
 def _warn_of_copy(machine: StateMachine, container: object) -> None:
     """Warn that the state refers to one container from several places. Version 1 of the snapshot
     format cannot preserve such sharing, and stores a separate copy for each reference."""
-    import logging  # noqa: PLC0415
-
     logging.getLogger("raftcore").warning(
         "the state of %s refers to one %s from several places, and this snapshot stores copies: "
         "a member that restores the snapshot diverges when a command changes a copy. Start the "
@@ -317,10 +304,6 @@ def _warn_of_copy(machine: StateMachine, container: object) -> None:
 def _encode_typed_state(machine: StateMachine, state: object, codec: Codec) -> bytes:
     """Encode a state with a codec. Warn if an object that is referenced from several places has to
     be stored as separate copies."""
-    from contextlib import suppress  # noqa: PLC0415
-
-    from .typed.parts import copied_part  # noqa: PLC0415
-
     # A state of plain values has the same bytes without the codec, and needs no slow search for
     # shared objects. Format 2 keeps shared containers, as a codec always does.
     with suppress(TypeError, ValueError):

@@ -1,7 +1,5 @@
 """A deterministic, single-threaded group of nodes in virtual time, with fault injection."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import random

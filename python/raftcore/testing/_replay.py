@@ -6,8 +6,6 @@ Their outcomes therefore differ if `apply` depends on the iteration order of a t
 the clock, even rounded to whole seconds.
 """
 
-from __future__ import annotations
-
 import ast
 import contextlib
 import functools

@@ -1,23 +1,18 @@
 """Tests a state machine by running it on simulated hosts, in virtual time."""
 
-from __future__ import annotations
-
 import atexit
 import contextlib
 import gc
 import random
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
+from typing import Any, Generic, Self, TypeVar
 
 from .._errors import NotAccepted, OutcomeUnknown, Rejected, StoppedError
-from .._host.native import _Simulation
+from .._host.native import Group, _Simulation
 from .._host.replicated import ReplicatedObject
 from .._host.state_machine import StateMachine, check, overrides
 from ._replay import NotReplayed, first_difference
 from ._states import describe, describe_state, reorder_sets
-
-if TYPE_CHECKING:
-    from .._host.native import Group
 
 _Machine = TypeVar("_Machine", bound=StateMachine)
 

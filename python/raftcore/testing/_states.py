@@ -1,8 +1,6 @@
 """Helpers that detect divergence between members: they turn a state machine's state into comparable
 text, and vary the iteration order of its sets."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 from collections import deque

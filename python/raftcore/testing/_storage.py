@@ -1,7 +1,5 @@
 """A conformance suite for a storage: it must return what the core's MemoryStorage returns."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from .. import (

@@ -1,7 +1,5 @@
 """Draws an election timeline as SVG, with a row for each node and time on the horizontal axis."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 from xml.sax.saxutils import escape

@@ -1,7 +1,5 @@
 """Pytest fixtures: put `pytest_plugins = ["raftcore.testing.plugin"]` into your conftest.py."""
 
-from __future__ import annotations
-
 import contextlib
 import socket
 import tempfile

@@ -7,8 +7,6 @@ class TestMine(ClusterStateMachine):
 TestMyCluster = TestMine.TestCase
 """
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 from hypothesis import strategies

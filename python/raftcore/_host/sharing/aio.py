@@ -1,7 +1,5 @@
 """`aio.connect`: the client of a shared group for asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import threading

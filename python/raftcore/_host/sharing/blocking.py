@@ -1,7 +1,5 @@
 """`connect`: the blocking client of a shared group."""
 
-from __future__ import annotations
-
 import os
 import time
 from contextlib import closing

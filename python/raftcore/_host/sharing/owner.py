@@ -1,24 +1,20 @@
 """`share`: accepts the connections of other processes, and serves each in a thread."""
 
-from __future__ import annotations
-
 import atexit
 import os
 import socket
 import threading
 import time
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Self
+from typing import Any, Self
 
 from ..._errors import DecodeError
+from ..blocking import Host
 from ..native import Group
 from ..state_machine import log_warning
 from . import sockets, wire
 from .requests import Requests
-
-if TYPE_CHECKING:
-    from .. import aio
-    from ..blocking import Host
+lazy from .. import aio
 
 CLOSE_SECONDS = 5
 MAX_LINKS = 1000

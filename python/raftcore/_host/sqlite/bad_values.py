@@ -4,8 +4,6 @@ Such a mistake rejects a command that the corrected program would accept. The ve
 because the logs of earlier releases replay with it.
 """
 
-from __future__ import annotations
-
 import sqlite3
 
 from ..._errors import Rejected

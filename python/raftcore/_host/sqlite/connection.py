@@ -1,7 +1,5 @@
 """The connection of a `raftcore.sqlite.Database`. It owns the transaction, and keeps the rules."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Generator
 from contextlib import closing, contextmanager, suppress

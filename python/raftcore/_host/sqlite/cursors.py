@@ -1,7 +1,5 @@
 """Cursors that report their errors, and a connection that creates and ends them."""
 
-from __future__ import annotations
-
 import sqlite3
 import threading
 from collections.abc import Callable

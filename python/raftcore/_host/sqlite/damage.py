@@ -1,7 +1,5 @@
 """Recognises SQLite's reports of a damaged file, and names the cure."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Generator
 from contextlib import contextmanager

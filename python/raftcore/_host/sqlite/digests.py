@@ -3,8 +3,6 @@
 Members with different releases compare these digests, so their value must not change.
 """
 
-from __future__ import annotations
-
 import hashlib
 import sqlite3
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """Sorts SQLite's errors by their cause: a command's values, its statements, or this machine."""
 
-from __future__ import annotations
-
 import sqlite3
 
 from .functions import INVALID_TEXT, LOCAL_TIME

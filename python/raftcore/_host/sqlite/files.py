@@ -1,7 +1,5 @@
 """Creates a database's files and folders, without rights for other users."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Generator
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """Recognises full-text indexes, and those that a migration has not filled."""
 
-from __future__ import annotations
-
 import re
 import sqlite3
 

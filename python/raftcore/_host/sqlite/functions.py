@@ -1,7 +1,5 @@
 """Replaces SQLite's date and random functions by ones that give the same results on all members."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import sqlite3

@@ -1,7 +1,5 @@
 """Runs and tries a database's migrations. The table `raft_migrations` has those that have run."""
 
-from __future__ import annotations
-
 import re
 import sqlite3
 from collections.abc import Iterator, Sequence

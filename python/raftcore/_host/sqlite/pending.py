@@ -1,7 +1,5 @@
 """Work on a read transaction, which another thread of the host does later or never."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable
 from contextlib import closing

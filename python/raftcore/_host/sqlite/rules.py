@@ -5,8 +5,6 @@ switches a database to the second ones: they allow the date and random functions
 switch foreign keys off.
 """
 
-from __future__ import annotations
-
 import re
 import sqlite3
 

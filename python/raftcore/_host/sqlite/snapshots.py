@@ -1,7 +1,5 @@
 """Writes a database's snapshots, and refuses to write one of a file with damaged pages."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import sqlite3

@@ -6,14 +6,13 @@ type annotations of the application's classes, which gives the form its name, an
 validators. The exact form uses it only for the fields that nothing but their library can store.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, get_args, get_origin
 
 import msgspec
+lazy from pydantic_core import to_jsonable_python
 
 from .parts import is_model, path_to, walk
 from .records import Record
@@ -66,7 +65,6 @@ def rewritten_fields(model: Any, plain: Any, record: Record) -> list[str]:
     """Return the names of the fields that the application's custom serializers alter or leave out.
     `plain` is the output for `model` with those serializers. Each field in it is compared with
     pydantic's standard output. `record` lists the model's fields."""
-    from pydantic_core import to_jsonable_python  # noqa: PLC0415
 
     def is_visible(name: str, part: Any) -> bool:
         # Return whether `plain` holds this field in pydantic's standard form. A pydantic dataclass

@@ -1,7 +1,5 @@
 """The classes that a codec may instantiate, and the names under which it stores them."""
 
-from __future__ import annotations
-
 import copy
 import dataclasses
 import inspect

@@ -1,14 +1,10 @@
 """The base class `Codec`. For every codec, it checks that an encoded value decodes to an identical
 value."""
 
-from __future__ import annotations
-
 from contextvars import ContextVar
+lazy from typing import Any
 
-# Do not import `typing` at run time: it is slow to import.
-TYPE_CHECKING = False
-if TYPE_CHECKING:
-    from typing import Any
+lazy from .compare import check_identical
 
 #: Whether the value being encoded is part of a command. The application's own codec may wrap
 #: another codec; as a context variable, the flag also reaches that inner codec.
@@ -51,8 +47,6 @@ class Codec:
         try:
             plain = self.encode(value)
             if not self._checks_itself():
-                from .compare import check_identical  # noqa: PLC0415
-
                 check_identical(value, self.decode(plain))
         except Exception as error:
             name = type(value).__qualname__

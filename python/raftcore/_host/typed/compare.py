@@ -1,7 +1,5 @@
 """Compares a value with the result of encoding and decoding it."""
 
-from __future__ import annotations
-
 import copy
 import reprlib
 from collections import defaultdict, deque

@@ -5,8 +5,6 @@ Earlier releases give an old value the attributes that were added to the hook si
 hook each time would repeat its checks, so this module looks up which attributes it assigns.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from types import FunctionType
 from typing import Any

@@ -1,8 +1,6 @@
 """Traverses the objects nested in a value, to find data or shared references that a codec would
 lose."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections import deque
 from collections.abc import Callable, Iterator

@@ -1,10 +1,7 @@
 """A common interface to record classes: dataclasses, named tuples, Structs and pydantic models."""
 
-from __future__ import annotations
-
 import copy
 import dataclasses
-import sys
 import time
 from collections.abc import Iterable
 from contextlib import suppress
@@ -12,6 +9,7 @@ from functools import cached_property
 from typing import Any
 
 import msgspec
+lazy import pydantic
 
 from .compare import is_identical
 from .hooks import assigned_by, run_again
@@ -73,7 +71,7 @@ class Field:
     def _converter(self) -> Any:
         """A model that has only this field, with the same options such as `use_enum_values`."""
         config, annotation = self._kind.model_config, self._info.rebuild_annotation()
-        return sys.modules["pydantic"].create_model("Default", __config__=config, value=annotation)
+        return pydantic.create_model("Default", __config__=config, value=annotation)
 
     def is_default(self, value: Any, *, may_call: bool = False) -> bool:
         """Return whether `value` is identical to this field's constant default. A factory of
@@ -236,6 +234,4 @@ def _blank_struct(kind: Any) -> Any:
 def adapter(annotation: Any) -> Any:
     """Return pydantic's `TypeAdapter` for a type. This is called only if the application uses
     pydantic models."""
-    import pydantic  # noqa: PLC0415
-
     return pydantic.TypeAdapter[Any](annotation)

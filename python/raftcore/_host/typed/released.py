@@ -5,8 +5,6 @@ These items have the value in the annotated form, so reading them runs validator
 checks that they give an equal value, which is also the check of a command in `propose`.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from typing import Any
 

@@ -1,8 +1,6 @@
 """Orders the sets of a command. `propose_once` compares a repetition by its bytes, but a set's own
 order differs between processes. A set that cannot be ordered keeps its own order."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Collection
 from contextlib import suppress

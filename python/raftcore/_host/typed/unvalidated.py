@@ -5,8 +5,6 @@ Decoding such a value skips the validators, but still checks the types. Skipping
 because they accepted the value when it was stored, and members have already applied the value.
 """
 
-from __future__ import annotations
-
 import typing
 from collections import Counter
 from collections.abc import Callable, Generator

@@ -1,7 +1,5 @@
 """Finds what in an imported file would stop the members later, or make them diverge."""
 
-from __future__ import annotations
-
 import re
 import sqlite3
 from collections.abc import Generator

@@ -1,7 +1,5 @@
 """Copies the file that is to be imported. No other module opens that file."""
 
-from __future__ import annotations
-
 import os
 import sqlite3
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Compares an imported file's schema with the one that the migrations create."""
 
-from __future__ import annotations
-
 from ..connection import GuardedConnection
 from .checks import OBJECTS, Unsuitable, blaming, texts
 

@@ -3,8 +3,6 @@
 Only that instance's connection has the program's functions and collations, and the members' rules.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import sqlite3

@@ -1,15 +1,15 @@
 """The kinds of nodes for the types of the standard library. Their names are stored data."""
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable
 from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from typing import Any
 from uuid import UUID, SafeUUID
+lazy from zoneinfo import ZoneInfo
 
 import msgspec
+lazy from pydantic_core import TzInfo
 
 from ..compare import fixed_zone
 
@@ -40,14 +40,10 @@ def _uuid(data: bytes, safety: int | None) -> UUID:
 
 
 def _zone(key: str) -> Any:
-    from zoneinfo import ZoneInfo  # noqa: PLC0415
-
     return ZoneInfo(key)
 
 
 def _pydantic_zone(seconds: int) -> Any:
-    from pydantic_core import TzInfo  # noqa: PLC0415
-
     return TzInfo(seconds)
 
 

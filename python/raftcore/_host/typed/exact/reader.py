@@ -1,7 +1,5 @@
 """Decodes the exact form of a value."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable
 from enum import Flag

@@ -1,7 +1,5 @@
 """Encodes a value in the exact form."""
 
-from __future__ import annotations
-
 import copy
 from collections import defaultdict
 from collections.abc import Sequence

@@ -1,0 +1,36 @@
+"""The protocols that the host's annotations name.
+
+They need `typing`, which is slow to import, so `import raftcore` loads this module only lazily.
+"""
+
+from typing import Any, BinaryIO, Protocol
+
+from .native import At
+
+
+class _Applies[Command, Result](Protocol):
+    """A state machine with these types of commands and results."""
+
+    def apply(self, command: Command, at: At, /) -> Result: ...
+
+
+class _Machine(Protocol):
+    """The methods of a StateMachine that take and restore its snapshots."""
+
+    def save(self) -> Any: ...
+    def restore(self, snapshot: Any) -> None: ...
+    def restore_from(self, file: BinaryIO) -> None: ...
+
+
+class _Group(Protocol):
+    """A blocking group or an asyncio group."""
+
+    def propose(self, command: Any) -> Any: ...
+
+
+class _Readable(Protocol):
+    def read(self, size: int, /) -> bytes | None: ...
+
+
+class _Writable(Protocol):
+    def write(self, data: bytes, /) -> int | None: ...
