@@ -79,7 +79,7 @@ uninstall: ### remove what install put there: the same variables
 test: ## the main tests, in ten minutes on two cores; PART=name: what .ci/run runs of that part
 	tools/test.py --setup $(PART)
 
-test-long: ## what .ci/run leaves out: optimised build, packages, older releases; or one PART=name
+test-long: ## what .ci/run leaves out: optimised build, packages, sanitizers; or one PART=name
 	tools/test.py --setup --long $(PART)
 
 test-all: demo ### all tests with fixed seeds: those of .ci/run, then test-long
@@ -174,9 +174,6 @@ flames: ### where the time goes, as flame graphs in target/flames; needs perf
 
 abi: lib ### what programs were compiled against: ACCEPT=1 takes in an addition
 	tests/releases/abi/run $(if $(ACCEPT),--accept)
-
-semver: ### the API of the crates against each release; compiles cargo-semver-checks if it is missing
-	tests/releases/api/run rust
 
 picture: demo ### the pictures of examples/core/SERVICES.md, in four minutes
 	tests/services/page/run picture

@@ -159,9 +159,6 @@ PARTS = [
         """, long="""
         benches/bench.py --smoke --only raftcore,raftcore-c
         make --silent bench-check""", after=BUILD),
-    Part("tests/releases/behaviour", ci="tests/releases/behaviour/run",
-         long="tests/releases/behaviour/run --older"),
-    Part("tests/releases/api", ci="tests/releases/api/run python go", after=BUILD),
     Part("tests/releases/abi", ci=f"""
         tests/releases/abi/run
         {RUST_TESTS} --quiet --test abi -- --ignored""",
@@ -187,8 +184,7 @@ PARTS = [
          after=BUILD, waits=True),
     Part("tests/host/linearizability", ci="tests/host/linearizability/run",
          soak="tests/host/linearizability/run -seed $SEED -for ${DURATION}s", waits=True),
-    Part("tests/releases/upgrade", ci="tests/releases/upgrade/run",
-         long="tests/releases/upgrade/run --older", after=BUILD, waits=True),
+    Part("tests/releases/upgrade", ci="tests/releases/upgrade/run", after=BUILD, waits=True),
     Part("raft-ffi/tests/c/guarding", ci="raft-ffi/tests/c/guarding/run", waits=True),
     Part("tests/host/languages", ci="tests/host/languages/run",
          long="tests/host/languages/run", after=BUILD, waits=True),

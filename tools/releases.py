@@ -1,5 +1,5 @@
-"""Lists the commit of each release, and unpacks its sources. The tests compare the current code
-with each release."""
+"""Lists the commit of each release, and unpacks its sources. The tests read the stored data of
+every release, and run the last one beside the current code."""
 
 import fcntl
 import io
@@ -21,8 +21,10 @@ RELEASES = {
     "0.1.6": "01e238ece7f4ba8555f4ccc317028e73602ca03b",
     "0.1.7": "74aba6967ada4786fb4daa47e6cbf8006d883a69",
     "0.1.8": "2bd01ef4361a48016ea22f2eb8b5eafb5cd9f7b5",
+    "0.1.9": "23dac32d4ee5b6a33fc22f7a7584003b4a380a5c",
 }
 """The version and the commit of each release. The oldest comes first."""
+LAST = list(RELEASES)[-1]
 FOLDER = ROOT / "target/releases"
 
 NO_HISTORY = """\
@@ -52,7 +54,6 @@ def sources(release: str) -> Path:
             shutil.rmtree(unfinished, ignore_errors=True)
             unpack(release, unfinished)
             mark_version(unfinished, release)
-            drop_pkg_config_paths(unfinished)
             unfinished.rename(tree)
     return tree
 
@@ -65,13 +66,6 @@ def unpack(release: str, folder: Path) -> None:
         sys.exit(NO_HISTORY.format(release=release, said=done.stderr.decode().strip()))
     with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
         archive.extractall(folder)
-
-
-def drop_pkg_config_paths(tree: Path) -> None:
-    """Go 1.27 refuses the path of a .pc file in a cgo directive. The releases up to 0.1.8 have one,
-    which they need only if no library is installed."""
-    for file in tree.glob("bindings/go/**/link_*.go"):
-        file.write_text(re.sub(r"(#cgo pkg-config:) \S+/here\.pc", r"\1", file.read_text()))
 
 
 def mark_version(tree: Path, mark: str) -> None:

@@ -15,7 +15,7 @@ sys.path += [str(ROOT / folder) for folder in ("benches", "tools", "tests/suppor
 import releases  # noqa: E402
 
 BUILT = ROOT / "target" / "host-bench"
-RELEASE = list(releases.RELEASES)[-1]
+RELEASE = releases.LAST
 """The last release, with which the current host is compared."""
 RELEASE_GROUPS = f"{RELEASE}-groups"
 SLOW_SYNCS = BUILT / "slow-syncs"

@@ -14,10 +14,6 @@ WAITING = "callers that wait"
 TAILS, ONE_SLOW_DISK = "random calls, disks with tails", "random calls, one slow disk"
 """The tables of `uneven_disks.py`."""
 ON_LEADER, ON_FOLLOWER = "on the leader", "on a follower"
-GOALS_BESIDE = "0.1.5"
-"""The release to which the goals refer. Ratios to a later one are printed without goals."""
-
-Goals = Mapping[str, float | None]
 
 
 class Load(NamedTuple):
@@ -26,9 +22,8 @@ class Load(NamedTuple):
     title: str
     order: str
     """The member's command, without the seconds. It may have a place for a seed."""
-    goals: Goals
-    """The figures that are compared with the last release, each with its goal for the ratio, or
-    None. Without such figures, the release is not measured."""
+    compared: tuple[str, ...]
+    """The figures that are compared with the last release. Without any, it is not measured."""
     others: tuple[str, ...] = ()
     """The contenders besides raftcore and its last release."""
     is_on_follower: bool = False
@@ -42,28 +37,28 @@ def random_calls(delay_ms: int) -> Iterator[Load]:
     read, idle, local = (
         f"random {kind} {WRITE_RATE} {READ_RATE} {{seed}}" for kind in ("read", "idle", "local")
     )
+    compared = ("read_p50", "write_p50", "cpu")
     if delay_ms == 0:
-        yield Load(0, table, ON_LEADER, read, {"read_p50": 1, "write_p50": 1, "cpu": None})
+        yield Load(0, table, ON_LEADER, read, compared)
         return
-    goals = {"read_p50": 0.1, "write_p50": 0.85, "cpu": None}
     in_go = ("raftcore-go", "dragonboat", "hashicorp")
-    yield Load(delay_ms, table, ON_LEADER, read, goals, in_go)
-    yield Load(delay_ms, table, ON_FOLLOWER, read, goals, is_on_follower=True)
+    yield Load(delay_ms, table, ON_LEADER, read, compared, in_go)
+    yield Load(delay_ms, table, ON_FOLLOWER, read, compared, is_on_follower=True)
     if delay_ms == max(DISKS):
-        yield Load(delay_ms, table, "reads of an idle group", idle, {})
-        yield Load(delay_ms, table, "local reads", local, {}, ("dragonboat",))
+        yield Load(delay_ms, table, "reads of an idle group", idle, ())
+        yield Load(delay_ms, table, "local reads", local, (), ("dragonboat",))
 
 
 def waiting_callers(delay_ms: int) -> Iterator[Load]:
-    def load(title: str, order: str, goals: Goals) -> Load:
-        return Load(delay_ms, WAITING, f"{DISKS[delay_ms]}, {title}", order, goals)
+    def load(title: str, order: str, compared: tuple[str, ...]) -> Load:
+        return Load(delay_ms, WAITING, f"{DISKS[delay_ms]}, {title}", order, compared)
 
-    yield load("four blocking writers", "blocking 4 16", {"rate": 1})
+    yield load("four blocking writers", "blocking 4 16", ("rate",))
     if delay_ms == 0:
-        yield load("one blocking writer", "blocking 1 16", {"rate": 1})
+        yield load("one blocking writer", "blocking 1 16", ("rate",))
     else:
-        yield load("256 writers", "write 256 16", {"rate": 0.95})
-        yield load("256 writers and 256 readers", "both 256 16", {"rate": 1, "write_rate": None})
+        yield load("256 writers", "write 256 16", ("rate",))
+        yield load("256 writers and 256 readers", "both 256 16", ("rate", "write_rate"))
 
 
 LOADS = [load for kind in (random_calls, waiting_callers) for ms in DISKS for load in kind(ms)]
@@ -72,9 +67,7 @@ LOADS = [load for kind in (random_calls, waiting_callers) for ms in DISKS for lo
 def beside_release(tables: Mapping[str, Mapping[str, Rounds]], release: str) -> Iterator[list[str]]:
     """Yields a title and a ratio for each figure that is compared with the release."""
     for load in LOADS:
-        for figure, goal in load.goals.items():
+        for figure in load.compared:
             ours, released = (tables[load.table][load.label(it)] for it in ("raftcore", release))
             text = with_range(ratios(figure, ours, released))
-            if goal and release == GOALS_BESIDE:
-                text += f"; goal at {'least' if figure == 'rate' else 'most'} {goal:g}"
             yield [f"{load.table}, {load.title}: {figure} of raftcore / {release}", text]

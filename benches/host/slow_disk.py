@@ -27,7 +27,7 @@ def programs(names: Collection[str]) -> list[str]:
 
 
 def contenders(load: Load) -> list[str]:
-    return ["raftcore", *([RELEASE] if load.goals else []), *load.others]
+    return ["raftcore", *([RELEASE] if load.compared else []), *load.others]
 
 
 def check_delayed(name: str, found: Figures, delay_ms: int) -> None:

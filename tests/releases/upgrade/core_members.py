@@ -77,9 +77,6 @@ class Member:
             raftcore.ConfChange(getattr(raftcore.ConfChangeKind, kind), id)
         )
 
-    def campaign(self) -> None:
-        self.node.campaign()
-
     def transfer(self, to: int) -> None:
         self.node.transfer_leader(to)
 

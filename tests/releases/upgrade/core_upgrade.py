@@ -1,12 +1,10 @@
 """Checks that groups built on the core keep working when the current library starts on logs that a
 release wrote.
 
-usage: core_upgrade.py FOLDER_OF_THE_RELEASED_PACKAGE CLASS[.TEST] [OPTION OF UNITTEST...]
+usage: core_upgrade.py FOLDER_OF_THE_RELEASED_PACKAGE [OPTION OF UNITTEST...]
 
-The initial members take their membership from storage, and are not bootstrapped. CLASS says whether
-the release writes that membership to the log, where members that join later can learn it:
-`WithFounders` or `WithoutFounders`. The test is deterministic: messages and ticks come in a fixed
-order, without a real clock.
+The initial members take their membership from storage, and are not bootstrapped. The test is
+deterministic: messages and ticks come in a fixed order, without a real clock.
 """
 
 import itertools
@@ -28,7 +26,8 @@ from processes import Process
 FOUNDERS, JOINERS = [1, 2, 3], [4, 5, 6]
 # More ticks than any election timeout.
 TIMEOUT_TICKS = 20
-CURE = "propose an update of any member"
+# The ways in which a new member of the release can learn the initial members.
+WAYS = ("list given", "recorded by the leader")
 # Both values are bytes in hex. `ADD_4` is the membership change that adds member 4, as a released
 # version encodes it. `FIELD_15` is the protobuf key of field 15, in which a change entry records
 # the membership from before the change.
@@ -44,8 +43,7 @@ class Group:
         self.processes: dict[int, Process] = {}
         self.first_voters: dict[int, list[int]] = {}
         self.reports: dict[int, Report] = {}
-        self.network: deque[tuple[int, int, str]] = deque()
-        self.cut_off: set[int] = set()
+        self.network: deque[tuple[int, str]] = deque()
         self.written: list[str] = []
         self.errors: list[tuple[int, str]] = []
 
@@ -53,7 +51,7 @@ class Group:
         report = json.loads(self.processes[id].ask(json.dumps([id, order, *arguments])))
         if report is not None:
             self.reports[id] = report
-            self.network.extend((id, to, message) for to, message in report["sent"])
+            self.network.extend(report["sent"])
             self.errors.extend((id, line) for line in report["errors"])
 
     def order(self, id: int, order: str, *arguments: object) -> None:
@@ -62,8 +60,8 @@ class Group:
         for _ in range(10_000):
             if not self.network:
                 return
-            sender, to, message = self.network.popleft()
-            if to in self.processes and (sender in self.cut_off) == (to in self.cut_off):
+            to, message = self.network.popleft()
+            if to in self.processes:
                 self.ask(to, "step", message)
         raise AssertionError("the members did not stop sending messages")
 
@@ -133,10 +131,6 @@ class Group:
 
 
 class Upgrade(unittest.TestCase):
-    """The tests that apply to every release."""
-
-    safe_ways: tuple[str, ...]
-    """The ways in which a new member of the release can learn the initial members."""
     package: str
     released: Process
     today: Process
@@ -166,28 +160,15 @@ class Upgrade(unittest.TestCase):
 
     def grow_safely(self, group: Group, way: str) -> None:
         """Adds members that run the old release, and makes sure that they learn the initial
-        members. With the `way` "list given", each new member gets the list directly. "founders
-        added again" adds the initial members again, only to get them into the log. "recorded by
-        the leader" needs no step of the program."""
-        if way == "founders added again":
-            for id in FOUNDERS:
-                group.change("ADD_VOTER", id)
+        members. With the `way` "list given", each new member gets the list directly. "recorded
+        by the leader" needs no step of the program."""
         for id in JOINERS:
             group.add(id, self.released, FOUNDERS if way == "list given" else ())
 
-    def upgrade(self, group: Group, way: str) -> None:
+    def upgrade(self, group: Group) -> None:
         """Restarts all members with the current library, and waits until they elect a leader."""
         group.restart_all(self.today)
         group.leader()
-        group.errors = self.unexpected_errors(group, way)
-
-    def unexpected_errors(self, group: Group, way: str) -> list[tuple[int, str]]:
-        if way != "founders added again":
-            return group.errors
-        # After a restart, the added members log an error: they do not know the members. They trust
-        # the membership in their logs once they hear from a leader or candidate whose own addition
-        # is in that log.
-        return [it for it in group.errors if it[0] in FOUNDERS or CURE not in it[1]]
 
     def assert_works(self, group: Group, voters: list[int]) -> None:
         """Asserts that each member can lead and commit, and that every member reports `voters` and
@@ -200,7 +181,7 @@ class Upgrade(unittest.TestCase):
         self.assertEqual(states, dict.fromkeys(voters, (voters, group.written)))
 
     def test_members_are_replaced_one_by_one_and_each_can_lead_meanwhile(self) -> None:
-        for way, keeps_state in itertools.product(self.safe_ways, (False, True)):
+        for way, keeps_state in itertools.product(WAYS, (False, True)):
             with self.founded(way=way, keeps_state=keeps_state) as group:
                 self.grow_safely(group, way)
                 for id in FOUNDERS + JOINERS:
@@ -212,13 +193,13 @@ class Upgrade(unittest.TestCase):
                         group.order(group.leader(), "compact")
                     group.start(id, self.today)
                     self.assert_works(group, FOUNDERS + JOINERS)
-                self.assertEqual(self.unexpected_errors(group, way), [])
+                self.assertEqual(group.errors, [])
 
     def test_added_members_can_lead_before_and_after_the_initial_members_leave(self) -> None:
-        for way, keeps_state in itertools.product(self.safe_ways, (False, True)):
+        for way, keeps_state in itertools.product(WAYS, (False, True)):
             with self.founded(way=way, keeps_state=keeps_state) as group:
                 self.grow_safely(group, way)
-                self.upgrade(group, way)
+                self.upgrade(group)
                 self.assert_works(group, FOUNDERS + JOINERS)
                 group.remove_founders()
                 self.assert_works(group, JOINERS)
@@ -227,7 +208,7 @@ class Upgrade(unittest.TestCase):
                 self.assertEqual(group.errors, [])
 
     def test_added_members_elect_a_leader_if_initial_members_left_before_upgrade(self) -> None:
-        for way, keeps_state in itertools.product(self.safe_ways, (False, True)):
+        for way, keeps_state in itertools.product(WAYS, (False, True)):
             with self.founded(way=way, keeps_state=keeps_state) as group:
                 self.grow_safely(group, way)
                 group.remove_founders()
@@ -238,7 +219,7 @@ class Upgrade(unittest.TestCase):
                 self.assertEqual(group.errors, [])
 
     def test_upgraded_members_elect_a_leader_when_the_last_initial_member_dies(self) -> None:
-        for way in self.safe_ways:
+        for way in WAYS:
             with self.founded(way=way) as group:
                 group.lead(1)
                 self.grow_safely(group, way)
@@ -255,7 +236,7 @@ class Upgrade(unittest.TestCase):
                 self.assertEqual(group.errors, [])
 
     def test_new_members_get_the_right_membership_however_the_leader_compacted(self) -> None:
-        for way in self.safe_ways:
+        for way in WAYS:
             with self.founded(way=way) as group:
                 # Compact the logs differently: member 1 keeps its whole log, member 2 keeps all
                 # membership changes, and member 3 keeps none.
@@ -264,7 +245,7 @@ class Upgrade(unittest.TestCase):
                 self.grow_safely(group, way)
                 group.write()
                 group.order(3, "compact")
-                self.upgrade(group, way)
+                self.upgrade(group)
                 for leader, id in zip(FOUNDERS, (7, 8, 9), strict=True):
                     group.lead(leader)
                     group.add(id, self.today)
@@ -299,12 +280,6 @@ class Upgrade(unittest.TestCase):
             self.assert_works(group, [*FOUNDERS, 4])
             self.assertEqual(group.errors, [])
 
-
-class WithFounders(Upgrade):
-    """For a release whose leader records the membership in the entry that adds a member."""
-
-    safe_ways = ("list given", "recorded by the leader")
-
     def test_new_member_of_either_version_learns_the_membership_from_the_other(self) -> None:
         with self.founded() as group:
             group.lead(1)
@@ -315,57 +290,8 @@ class WithFounders(Upgrade):
             self.assertEqual(group.errors, [])
 
 
-class WithoutFounders(Upgrade):
-    """For a release whose log never lists the initial members."""
-
-    safe_ways = ("list given", "founders added again")
-
-    def test_member_added_without_a_member_list_cannot_lead_until_it_learns_one(self) -> None:
-        for updated in (*FOUNDERS, 4):
-            with self.founded(updated=updated) as group:
-                group.add(4, self.released)
-                self.assertEqual(
-                    group.reports[4]["voters"],
-                    [4],
-                    "member 4 must wrongly see itself as the only voter",
-                )
-                group.cut_off = {4}
-                group.restart_all(self.today)
-                group.order(4, "campaign")
-                group.tick(2 * TIMEOUT_TICKS)
-                self.assertNotIn(4, group.leaders())
-                self.assertEqual(group.reports[4]["voters"], [])
-                self.assertEqual({(id, CURE in line) for id, line in group.errors}, {(4, True)})
-
-                group.cut_off = set()
-                group.write()
-                group.order(group.leader(), "transfer", 4)
-                self.assertNotIn(4, group.leaders())
-                self.assertEqual(group.reports[4]["items"], group.written)
-                # The leader drops proposals until the transfer times out.
-                group.tick(TIMEOUT_TICKS)
-
-                group.change("UPDATE", updated)
-                self.assert_works(group, [*FOUNDERS, 4])
-                group.restart_all(self.today)
-                self.assert_works(group, [*FOUNDERS, 4])
-
-    def test_two_members_added_without_a_member_list_do_not_form_a_second_group(self) -> None:
-        with self.founded() as group:
-            for id in (4, 5):
-                group.add(id, self.released)
-            group.cut_off = {4, 5}
-            group.restart_all(self.today)
-            group.tick(3 * TIMEOUT_TICKS)
-            self.assertLessEqual(set(group.leaders()), set(FOUNDERS))
-            self.assertEqual({id for id, line in group.errors if CURE in line}, {4, 5})
-            group.cut_off = set()
-            group.change("UPDATE", 1)
-            self.assert_works(group, [*FOUNDERS, 4, 5])
-
-
 if __name__ == "__main__":
-    if len(sys.argv) < 3:
+    if len(sys.argv) < 2:
         sys.exit(__doc__)
     Upgrade.package = str(Path(sys.argv.pop(1)).resolve())
     unittest.main()

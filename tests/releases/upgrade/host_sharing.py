@@ -1,6 +1,6 @@
 """Checks that today's workers and owners work with those of a release, as during a reload.
 
-usage: host_sharing.py RELEASE FOLDER_OF_THE_RELEASED_PACKAGE
+usage: host_sharing.py FOLDER_OF_THE_RELEASED_PACKAGE
 """
 
 import sys
@@ -51,7 +51,6 @@ def work() -> None:
 
 
 class Reload(ClusterTest):
-    release: str
     released: str
 
     def start(self, name: str, *arguments: str, is_released: bool) -> None:
@@ -73,26 +72,9 @@ class Reload(ClusterTest):
                 self.assertEqual(worker.ask("propose(('add', [1], {}))"), str(total))
                 self.assertEqual(worker.ask("propose(('add', [-1], {}))"), "Rejected('negative')")
                 self.assertEqual(worker.ask("read('times', factor=2)"), str(2 * total))
+                self.assertEqual(worker.ask("local().read('times', 3)"), str(3 * total))
+                self.assertEqual(worker.ask("upgrade()"), "1")
             self.cluster.stop("owner")
-
-    def test_new_call_to_an_old_owner_says_why_even_without_a_quorum(self) -> None:
-        self.start("owner", "--owner", *free_addresses([1, 2]).values(), is_released=True)
-        self.start("new", "--worker", is_released=False)
-        expected = "^UsageError.*0.1.8 or earlier, which does not share `upgrade`: restart"
-        self.assertRegex(self.cluster["new"].ask("upgrade()"), expected)
-        if self.release != "0.1.6":
-            return
-        calls = (
-            "index()",
-            "wait_for_newer(0)",
-            "local().read('times', 1)",
-            "status()",
-            "metrics()",
-        )
-        for call in calls:
-            name = call.partition("(")[0]
-            expected = f"^UsageError.*0.1.6, which does not share `{name}`: restart"
-            self.assertRegex(self.cluster["new"].ask(call), expected)
 
 
 if __name__ == "__main__":
@@ -101,8 +83,8 @@ if __name__ == "__main__":
             own(addresses)
         case ["--worker"]:
             work()
-        case [release, released]:
-            Reload.release, Reload.released = release, released
+        case [released]:
+            Reload.released = released
             unittest.main(argv=sys.argv[:1])
         case _:
             sys.exit(__doc__)

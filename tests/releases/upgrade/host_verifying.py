@@ -1,15 +1,14 @@
 """Checks that healthy members are never accused, also beside those of a release. Their groups have
-an SQLite database, plain values, and frozen digests, which releases before 0.1.8 ignore.
+an SQLite database, plain values, and frozen digests.
 
 usage: host_verifying.py FOLDER_OF_THE_RELEASED_PACKAGE
 
-Every member writes all the time, and takes many snapshots. Today's members check twice a second.
+Every member writes all the time, and takes many snapshots. The members check twice a second.
 Members are upgraded, killed, added and removed. After each step, every member calls `verify`, and
 must find nobody differing and nobody silent. No member may ever warn of a difference.
 """
 
 import json
-import os
 import re
 import sys
 import threading
@@ -63,8 +62,6 @@ class Records(raftcore.StateMachine):
 
 
 class Copied(Records):
-    """0.1.8 does not call this `freeze_digest`, and hashes what `save` returns."""
-
     def freeze_digest(self) -> Callable[[BinaryIO], object]:
         copy = Records()
         copy.restore(dict(self.records))
@@ -82,7 +79,7 @@ class Wrapped(Copied):
 
 
 class Streamed(Copied):
-    """The copy's bytes are this class's digest in every release."""
+    """The copy's bytes are this class's digest."""
 
     def apply(self, text: str, at: raftcore.At) -> None:
         self.records[at.index % 50] = text
@@ -121,12 +118,8 @@ def write(groups: list[raftcore.Group[Any]]) -> None:
 
 def serve(id: int, addresses: list[str]) -> None:
     """Runs a member, which answers `ready`, `verify`, `add ID` and `remove ID`."""
-    if "UNCORRECTED_DIGESTS" in os.environ:
-        vars(sys.modules["raftcore._host.sqlite.digests"])["_ESCAPES_APOSTROPHES"] = True
     everybody = dict(enumerate(addresses, 1))
     members = {founder: everybody[founder] for founder in FOUNDERS}
-    has_option = "verify_interval" in (raftcore.Host.__doc__ or "")
-    options = {"verify_interval": 0.01} if has_option else {}
     with (
         Notes(f"{id}.sqlite") as notes,
         raftcore.Host(
@@ -135,10 +128,10 @@ def serve(id: int, addresses: list[str]) -> None:
             members=members,
             listen=everybody[id],
             snapshot_entries=100,
-            # During an election, a released caller may find one of today's members silent.
+            # During an election, a caller may find a member silent.
             balance_leaders=False,
             timeout=PATIENCE_SECONDS,
-            **options,  # type: ignore[arg-type]
+            verify_interval=0.01,
         ) as host,
     ):
         machines = (notes, Records(), Latest(), Copied(), Uncopied(), Wrapped(), Streamed())
@@ -173,10 +166,6 @@ class Group:
     def start(self, id: int, *, is_released: bool) -> None:
         command = (sys.executable, Path(__file__).resolve(), "--member", id, *self.addresses)
         env = {"PYTHONPATH": self.released if is_released else ""}
-        # On Python 3.15, these releases get a wrong digest for an apostrophe. Today's members must
-        # make the same mistake, so that all else can be compared.
-        if not is_released and self.released.endswith(("0-1-5", "0-1-6", "0-1-7")):
-            env["UNCORRECTED_DIGESTS"] = "1"
         self.cluster.start(id, *command, env=env)
         self.is_released[id] = is_released
 
@@ -210,8 +199,8 @@ def main(released: str) -> None:
         cluster[4].ask("remove 1")
         cluster.stop(1)
         group.check("removing 1")
-        # Each release warns of a `freeze_digest` that it cannot use.
-        unused = r".*(Copied\.\w+ is never called|(Uncopied|Wrapped)\.freeze_digest is).*\n"
+        # A member warns of a `freeze_digest` that it cannot use.
+        unused = r".*(Uncopied|Wrapped)\.freeze_digest is.*\n"
         if "states differ" in (log := re.sub(unused, "", cluster.log())) or "digest" in log:
             sys.exit(f"a healthy member has warned:\n{log}")
 

@@ -1,4 +1,4 @@
-"""Builds a release's unchanged example programs against the current library, and runs them."""
+"""Builds the last release's unchanged example programs on the current library, and runs them."""
 
 import os
 import re
@@ -13,7 +13,7 @@ from pathlib import Path
 
 from built import INSTALLED, LIBRARY, rust_libraries
 from processes import OWN_NETWORK
-from releases import ROOT, since, sources
+from releases import LAST, ROOT, sources
 
 HERE = Path(__file__).resolve().parent
 WORK = ROOT / "target/compat"
@@ -40,17 +40,10 @@ def run(*command: str | Path, folder: Path = ROOT, **environment: str) -> None:
 # ---- Finding
 
 
-def find(tree: Path, path: str) -> Path:
-    """Returns the path of an example program in a source tree. Before 0.1.2, the programs of
-    examples/core were directly in examples."""
-    has_core = (tree / "examples/core").exists()
-    return tree / (path if has_core else path.replace("examples/core/", "examples/"))
-
-
 def code(tree: Path, path: str) -> dict[str, str]:
     """Returns the source files of an example program, without the C and Rust comments that start at
     the beginning of a line."""
-    program = find(tree, path)
+    program = tree / path
     if program.suffix and program.stem != "main":
         files = [program]
     else:
@@ -62,36 +55,29 @@ def code(tree: Path, path: str) -> dict[str, str]:
     }
 
 
-def is_last_with(release: str, path: str) -> bool:
-    """Whether `release` has the example program at `path`, and no later release has the same code
-    for it."""
-    own, *later = [code(sources(name), path) for name in since(release)]
-    return bool(own) and own not in later
-
-
-def other_part(release: str, path: str) -> str | None:
+def other_part(path: str) -> str | None:
     """Returns another test suite that already runs the example program at `path`. Returns None if
-    there is no such suite, or if the program has changed since `release`."""
-    return IN_OTHER_PARTS.get(path) if code(sources(release), path) == code(ROOT, path) else None
+    there is no such suite, or if the program has changed since the release."""
+    return IN_OTHER_PARTS.get(path) if code(sources(LAST), path) == code(ROOT, path) else None
 
 
 # ---- Building
 
 
-def output(release: str, path: str) -> Path:
-    return WORK / f"{path}-{release}".replace("/", "-").replace(".", "-")
+def output(path: str) -> Path:
+    return WORK / f"{path}-{LAST}".replace("/", "-").replace(".", "-")
 
 
-def build(release: str, path: str) -> list[str]:
+def build(path: str) -> list[str]:
     """Builds a program, and returns the command that starts it."""
-    source, program = find(sources(release), path), output(release, path)
+    source, program = sources(LAST) / path, output(path)
     match source.suffix:
         case ".py":
             return [PYTHON, str(source)]
         case ".c":
             run("cc", "-std=c99", "-Iinclude", source, *LIBRARY, "-o", program)
         case ".cpp":
-            run("c++", "-std=c++17", "-Iinclude", source, *LIBRARY, "-o", program)
+            run("c++", "-std=c++23", "-Iinclude", source, *LIBRARY, "-o", program)
         case ".go":
             build_go(source.parent, program)
         case ".rs":
@@ -103,7 +89,7 @@ def build(release: str, path: str) -> list[str]:
 def build_go(module: Path, program: Path) -> None:
     workspace = WORK / "go.work"
     workspace.write_text(
-        f'go 1.26\nuse "{module}"\n'
+        f'go 1.27\nuse "{module}"\n'
         f'replace github.com/raftcore/raftcore/bindings/go => "{ROOT}/bindings/go"\n'
     )
     script = 'eval "$("$0" env)" && go build -buildvcs=false -tags raftcore_static -o "$1" .'
@@ -111,24 +97,24 @@ def build_go(module: Path, program: Path) -> None:
 
 
 @cache
-def services(release: str) -> list[list[str]]:
-    """Builds a release's kv-c, kv-go and kv-python, and returns the commands that start them."""
-    folder = output(release, "kv-c")
+def services() -> list[list[str]]:
+    """Builds the release's kv-c, kv-go and kv-python, and returns the commands that start them."""
+    folder = output("kv-c")
     variables = [f"RAFTCORE_CFLAGS=-I{ROOT}/include", f"RAFTCORE_LIBS={shlex.join(LIBRARY)}"]
-    source = find(sources(release), "examples/core/kv-c")
+    source = sources(LAST) / "examples/core/kv-c"
     run("make", "--silent", f"BUILD={folder}", "CFLAGS=-O0", *variables, folder=source)
-    return [[str(folder / "kv-c")], *(build(release, path) for path in SERVICES[1:])]
+    return [[str(folder / "kv-c")], *(build(path) for path in SERVICES[1:])]
 
 
-def native_module(release: str) -> Path:
-    """Returns the native extension module of a release's Python package, and builds it on first
+def native_module() -> Path:
+    """Returns the native extension module of the release's Python package, and builds it on first
     use.
 
-    cargo gives the extension module the same file name in every release, so the modules would
+    cargo gives the extension module the same file name as today's, so the modules would
     overwrite each other in the shared build folder. The module is therefore linked into a new
     temporary folder. The new output path also forces cargo to link the module again.
     """
-    built = ROOT / "target/releases/built" / release
+    built = ROOT / "target/releases/built" / LAST
     module = built / "_raftcore.so"
     if not module.exists():
         built.mkdir(parents=True, exist_ok=True)
@@ -136,74 +122,69 @@ def native_module(release: str) -> Path:
             linked = Path(folder, module.name)
             cargo = ["cargo", "rustc", "--locked", "--quiet", "-p", "raftcore-python", "--lib"]
             options = ["--target-dir", str(built), "--", f"--emit=link={linked}"]
-            run(*cargo, *options, folder=sources(release), **SHARED_BUILD)
+            run(*cargo, *options, folder=sources(LAST), **SHARED_BUILD)
             linked.rename(module)
     return module
 
 
 @cache
-def python_package(release: str) -> Path:
+def python_package() -> Path:
     """Builds the release's own Python package, with its own library. Returns its PYTHONPATH."""
-    tree, folder = sources(release), output(release, "python")
+    tree, folder = sources(LAST), output("python")
     shutil.copytree(tree / "python/raftcore", folder / "raftcore")
-    shutil.copy(native_module(release), folder / "raftcore/_raftcore.abi3.so")
+    shutil.copy(native_module(), folder / "raftcore/_raftcore.abi3.so")
     return folder
 
 
 # ---- Running
 
 
-def play_to_its_end(release: str, path: str) -> None:
-    run(*build(release, path))
+def play_to_its_end(path: str) -> None:
+    run(*build(path))
 
 
-def play_journal(release: str, path: str) -> None:
-    command = build(release, path)
-    if release == "0.1.0":  # Release 0.1.0 has no durable log.
-        run(*command)
-        return
+def play_with_restart(path: str) -> None:
+    command = build(path)
     with tempfile.TemporaryDirectory() as folder:
         for _ in ("first start", "restart"):
             run(*command, folder)
 
 
-def play_dialogue(
-    release: str, path: str, *, members: int, line: str, answer: str, arguments: str = ""
-) -> None:
-    command = [*build(release, path), *arguments.split()]
+def play_dialogue(path: str, *, members: int, line: str, answer: str, arguments: str = "") -> None:
+    command = [*build(path), *arguments.split()]
     run(*OWN_NETWORK, sys.executable, HERE / "dialogue.py", str(members), line, answer, *command)
 
 
-def play_tally(release: str, path: str) -> None:
-    play_dialogue(release, path, members=1, arguments="{id}", line="POST /tea", answer='{"tea": ')
+def play_tally(path: str) -> None:
+    play_dialogue(path, members=1, arguments="{id}", line="POST /tea", answer='{"tea": ')
 
 
-def play_job_queue(release: str, path: str) -> None:
+def play_job_queue(path: str) -> None:
     """Runs the release's own test of its job queue example. That test kills members and checks that
     no job is lost."""
-    kills = sources(release) / "examples/host/kills.py"
-    run(*OWN_NETWORK, sys.executable, kills, "--rounds", "1", "--seed", "1", *build(release, path))
+    kills = sources(LAST) / "examples/host/kills.py"
+    run(*OWN_NETWORK, sys.executable, kills, "--rounds", "1", "--seed", "1", *build(path))
 
 
-def play_member(release: str, path: str) -> None:
+def play_member(path: str) -> None:
     """Runs the life cycle of a group from the release's own test of its members on the core."""
-    test = sources(release) / "tests/services/member/run"
-    run(sys.executable, HERE / "core_example.py", test, *build(release, path))
+    test = sources(LAST) / "tests/services/member/run"
+    run(sys.executable, HERE / "core_example.py", test, *build(path))
 
 
-def play_workers(release: str, path: str) -> None:
+def play_workers(path: str) -> None:
     """Runs the release's own test of its web application under gunicorn and uvicorn."""
-    run(PYTHON, HERE / "workers_example.py", sources(release) / "tests/host/examples/workers.py")
+    run(PYTHON, HERE / "workers_example.py", sources(LAST) / "tests/host/examples/workers.py")
 
 
-def play_client(release: str, path: str) -> None:
+def play_client(path: str) -> None:
     """Runs the release's own test of that application's client."""
-    run(PYTHON, HERE / "workers_example.py", sources(release) / "tests/host/examples/clients.py")
+    run(PYTHON, HERE / "workers_example.py", sources(LAST) / "tests/host/examples/clients.py")
 
 
-def play_with_cmake(release: str, path: str) -> None:
+def play_with_cmake(path: str) -> None:
     """Builds a CMake project against the installed library, and runs the project's own tests."""
-    source, folder = find(sources(release), path), output(release, path)
+    source, folder = sources(LAST) / path, output(path)
     run("cmake", "-S", source, "-B", folder, f"-DCMAKE_PREFIX_PATH={INSTALLED}")
     run("cmake", "--build", folder)
     run("ctest", "--output-on-failure", "--no-tests=error", folder=folder)
@@ -213,17 +194,15 @@ ADDRESSES = "127.0.0.1:7101 127.0.0.1:7102 127.0.0.1:7103"
 DEMO = "examples/core/demo"
 SERVICES = ("examples/core/kv-c", "examples/core/kv-go/main.go", "examples/core/kv-python/main.py")
 
-PROGRAMS: dict[str, Callable[[str, str], None]] = {
+PROGRAMS: dict[str, Callable[[str], None]] = {
     "examples/core/c/quickstart.c": play_to_its_end,
-    "examples/core/c/journal.c": play_journal,
-    "examples/core/c/callbacks.c": play_journal,
+    "examples/core/c/callbacks.c": play_with_restart,
     "examples/core/kv-cpp/main.cpp": play_to_its_end,
     "examples/core/go/main.go": partial(play_dialogue, members=1, line="", answer="hello"),
     "examples/core/member/member.c": play_member,
     "examples/core/member/go/main.go": play_member,
     "examples/core/member/member.py": play_member,
     "raft-core/examples/cluster.rs": play_to_its_end,
-    "raft-core/examples/durable.rs": play_to_its_end,
     "raft-core/examples/membership.rs": play_to_its_end,
     "raft-log/examples/durable.rs": play_to_its_end,
     "examples/host/first.cpp": partial(
@@ -238,7 +217,6 @@ PROGRAMS: dict[str, Callable[[str, str], None]] = {
     "examples/host/queue.c": play_job_queue,
     "examples/host/queue.cpp": play_job_queue,
     "examples/host/queue-go/main.go": play_job_queue,
-    "examples/host/queue.py": play_job_queue,
     "examples/host/queue.rs": play_job_queue,
     "examples/host/job_queue.py": play_job_queue,
     "examples/host/shards.rs": partial(

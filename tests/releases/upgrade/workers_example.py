@@ -17,9 +17,7 @@ def main() -> None:
     test = Path(sys.argv[1])
     sys.path.insert(0, str(test.parent))
     module = importlib.import_module(test.stem)
-    # Since 0.1.8, another module starts the servers.
-    for starter in (module, sys.modules.get("guestbook_servers", module)):
-        vars(starter)["BIN"] = Path(sys.executable).parent
+    vars(sys.modules["guestbook_servers"])["BIN"] = Path(sys.executable).parent
     # Stop the servers also after SIGTERM, which does not reach their process groups.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     unittest.main(module, argv=sys.argv[:1])
