@@ -68,7 +68,7 @@ impl Call {
     fn ask(self) -> Ask {
         match self {
             Self::Propose(len) => Ask::Propose(CommandKind::Plain, vec![7; len.into()]),
-            Self::Read => Ask::Read(Vec::new()),
+            Self::Read => Ask::read(Vec::new()),
             Self::OpenSession => Ask::Propose(CommandKind::OpenSession, Vec::new()),
             Self::InSession(session, number) => {
                 let command = session_command(session.into(), number.into(), 0, b"a");

@@ -175,7 +175,7 @@ MISTAKES = [
      "state/members.rs", "leaving.sort_by_key(|member| member.leaving);",
      "leaving.sort_by_key(|member| member.id);"),
     ("a call to remove a member returns before the membership change is final", "remove,resize",
-     "group/running/apply.rs", "proposal.kind == Kind::RemoveMember", "false"),
+     "group/running/apply.rs", "proposal.kind == CommandKind::RemoveMember", "false"),
     ("a removed member leaves before the membership change is final", "add,remove,outage",
      "state/applied.rs", "self.state.version < Version::TWO", "true"),
     ("the status shows a new voter before the membership change is final", "resize,outage",

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use crate::api::group::Group;
-use crate::engine::{BackupSlot, OperationKind, Reader, Source, panic_text};
+use crate::engine::{Ask, BackupSlot, Reader, Source, panic_text};
 use crate::runtime::Link;
 use crate::runtime::calls::Callback;
 use crate::runtime::pending::{Pending, blocking};
@@ -73,22 +73,22 @@ impl Group {
     /// Waits until this member has caught up, stores a snapshot, and opens that snapshot or a later
     /// one.
     fn open_source(&self, callback: Callback<Source>) {
-        let barrier = OperationKind::Read { reader: Reader::Index, min_index: self.min_index };
+        let barrier = Ask::Read { reader: Reader::Index, min_index: self.min_index };
         self.then(barrier, callback, |group, callback| {
             let group = group.with_timeout(SAVE_TIMEOUT);
             let slot = BackupSlot::default();
-            group.then(OperationKind::SnapshotFor(slot.clone()), callback, |group, callback| {
-                let open = OperationKind::OpenSnapshot(slot.clone());
+            group.then(Ask::SnapshotFor(slot.clone()), callback, |group, callback| {
+                let open = Ask::OpenSnapshot(slot.clone());
                 group.then(open, callback, move |_, callback| callback(slot.take()));
             });
         });
     }
 
-    /// Starts the operation `kind` as one step of a backup. If the operation succeeds, calls
+    /// Starts the call `what` as one step of a backup. If the call succeeds, calls
     /// `next`. If it fails, passes the error to `callback`.
     fn then(
         &self,
-        kind: OperationKind,
+        what: Ask,
         callback: Callback<Source>,
         next: impl FnOnce(Self, Callback<Source>) + Send + 'static,
     ) {
@@ -97,7 +97,7 @@ impl Group {
             Ok(_) => next(group, callback),
             Err(error) => callback(Err(error)),
         };
-        self.start(kind, Box::new(on_answer));
+        self.start(what, Box::new(on_answer));
     }
 }
 
@@ -106,7 +106,7 @@ impl Group {
 fn copy(source: Source, out: &mut dyn Write, link: &Arc<Link>) -> Result<u64, Error> {
     source.write_or_report(&mut UntilClosed { out, link }, &|group| {
         let group = Group::new(group.0, Arc::clone(link), SAVE_TIMEOUT);
-        group.start(OperationKind::CheckSnapshot, Box::new(drop));
+        group.start(Ask::CheckSnapshot, Box::new(drop));
     })
 }
 

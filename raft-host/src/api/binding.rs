@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::api::group::Group;
 use crate::api::opening::NewGroup;
 pub use crate::engine::is_digest_abandoned;
-use crate::engine::{OperationKind, Reader};
+use crate::engine::{Ask, Reader};
 use crate::runtime::calls::Callback;
 pub use crate::runtime::calls::number_of;
 use crate::runtime::pending::Pending;
@@ -16,7 +16,7 @@ use crate::types::options::Options;
 /// Reports that the application's leader-only task has failed in `term`. The host issues a warning
 /// and ends the term: this member transfers leadership, or starts a new term.
 pub fn report_failed_task(group: &Group, term: u64) {
-    let resign = OperationKind::Resign { term, has_failed: true };
+    let resign = Ask::Resign { term, has_failed: true };
     drop(Pending::of(|callback| group.start(resign, callback)));
 }
 
@@ -27,10 +27,10 @@ pub fn try_upgrade(group: &Group, trial: Box<dyn FnOnce() + Send>, callback: Cal
     let handle = group.clone();
     let reader = Reader::AfterPersist(group.link.confine_read(trial));
     let on_checked = move |checked| match checked {
-        Ok(_) => handle.start(OperationKind::Read { reader, min_index: None }, callback),
+        Ok(_) => handle.start(Ask::Read { reader, min_index: None }, callback),
         Err(error) => callback(Err(error)),
     };
-    group.start(OperationKind::CheckUpgrade, Box::new(on_checked));
+    group.start(Ask::CheckUpgrade, Box::new(on_checked));
 }
 
 /// While `wish` is set, a host without the option `verify_interval` checks the group each minute,

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use crate::api::session::Session;
-use crate::engine::{Ask, CommandKind, MAX_COMMAND_BYTES, MAX_REQUEST_ID_BYTES, OperationKind};
+use crate::engine::{Ask, CommandKind, MAX_COMMAND_BYTES, MAX_REQUEST_ID_BYTES};
 use crate::runtime::Link;
 use crate::runtime::calls::{Callback, last_call};
 use crate::runtime::pending::{Pending, blocking};
@@ -90,7 +90,7 @@ impl Group {
         if let Err(error) = check_len(kind.counted_len(&command)) {
             return callback(Err(error));
         }
-        self.ask(Ask::Propose(kind, command), callback);
+        self.start(Ask::Propose(kind, command), callback);
     }
 
     /// As [`propose`](Self::propose), but the command is applied once per `request_id`, no matter
@@ -140,29 +140,19 @@ impl Group {
         if let Err(error) = check_len(command.len()) {
             return callback(Err(error));
         }
-        let id = id.to_vec();
-        let command = command.to_vec();
-        self.start(OperationKind::ProposeOnce { id, command }, callback);
+        self.start(Ask::ProposeOnce { id: id.into(), command: command.into() }, callback);
     }
 
-    pub(crate) fn start(&self, kind: OperationKind, callback: Callback) {
+    pub(crate) fn start(&self, what: Ask, callback: Callback) {
         // Close and delete calls are allowed on a group that is already closed. All other calls
         // need an open group.
-        let checked = if matches!(kind, OperationKind::Close { .. }) {
+        let checked = if matches!(what, Ask::CloseGroup { .. }) {
             self.is_closed.store(true, Ordering::Relaxed);
             self.check_current()
         } else {
             self.check_open()
         };
         match checked {
-            Ok(()) => self.link.start_operation(self.id, self.timeout, kind, callback),
-            Err(error) => return callback(Err(error)),
-        }
-        self.note_call();
-    }
-
-    pub(crate) fn ask(&self, what: Ask, callback: Callback) {
-        match self.check_open() {
             Ok(()) => self.link.start(self.id, self.timeout, what, callback),
             Err(error) => return callback(Err(error)),
         }

@@ -2,7 +2,7 @@
 //! their states, and skipping a failed command.
 
 use crate::api::group::{Group, converting, number};
-use crate::engine::OperationKind;
+use crate::engine::Ask;
 use crate::runtime::calls::Callback;
 use crate::runtime::pending::{Pending, blocking};
 use crate::types::error::{Answer, Error};
@@ -29,7 +29,7 @@ impl Group {
 
     /// As [`upgrade`](Self::upgrade), with a callback for the result.
     pub fn upgrade_with(&self, callback: Callback<u32>) {
-        self.start(OperationKind::Upgrade, converting(callback, |answer| number(answer) as u32));
+        self.start(Ask::Upgrade, converting(callback, |answer| number(answer) as u32));
     }
 
     /// Compares the members' states at the same log position, by their
@@ -52,7 +52,7 @@ impl Group {
     /// As [`verify`](Self::verify), with a callback for the result.
     pub fn verify_with(&self, callback: Callback<Verification>) {
         let decode = |answer: Vec<u8>| Verification::decode(&answer);
-        self.start(OperationKind::Verify, converting(callback, decode));
+        self.start(Ask::Verify, converting(callback, decode));
     }
 
     /// Returns the bytes of the failed command that has stopped this member. The command's index is
@@ -73,7 +73,7 @@ impl Group {
 
     /// As [`failed_command`](Self::failed_command), with a callback for the result.
     pub fn failed_command_with(&self, callback: Callback) {
-        self.start(OperationKind::FailedCommand, callback);
+        self.start(Ask::FailedCommand, callback);
     }
 
     /// Permanently skips, on all members, the failed command that has stopped this member. The
@@ -100,6 +100,6 @@ impl Group {
 
     /// As [`skip_command`](Self::skip_command), with a callback for the result.
     pub fn skip_command_with(&self, index: u64, callback: Callback<()>) {
-        self.start(OperationKind::SkipCommand(index), converting(callback, drop));
+        self.start(Ask::SkipCommand(index), converting(callback, drop));
     }
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::group::{Group, converting, number};
-use crate::engine::{Awaited, CommandKind, OperationKind, check_host_id};
+use crate::engine::{Ask, Awaited, CommandKind, check_host_id};
 use crate::runtime::calls::Callback;
 use crate::runtime::pending::{Pending, blocking};
 use crate::types::address::{Address, parse_peer};
@@ -85,16 +85,12 @@ impl Group {
         if let Some(mut removals) = self.link.removals() {
             removals.remove(&(self.id(), host));
         }
-        let callback = converting(callback, number);
-        match role {
-            Role::Voter => {
-                let command = crate::engine::add_member(host, address);
-                self.send_command(CommandKind::AddMember, command, callback);
-            }
-            Role::Learner => {
-                self.start(OperationKind::AddLearner { host, address: address.into() }, callback);
-            }
-        }
+        let kind = match role {
+            Role::Voter => CommandKind::AddMember,
+            Role::Learner => CommandKind::AddLearner,
+        };
+        let command = crate::engine::add_member(host, address);
+        self.send_command(kind, command, converting(callback, number));
     }
 
     /// Waits until this member's status reflects all membership changes that have been acknowledged
@@ -205,8 +201,8 @@ impl Group {
         if let Err(error) = check_host_id(host) {
             return callback(Err(error));
         }
-        let kind = OperationKind::WaitUntilVoter(host);
-        self.start(kind, converting(callback, drop));
+        let what = Ask::WaitUntilVoter(host);
+        self.start(what, converting(callback, drop));
     }
 
     /// Waits until the machine at `address` is the member on `host`, and has what is `awaited`.
@@ -217,8 +213,8 @@ impl Group {
         awaited: Awaited,
         done: Callback<()>,
     ) {
-        let kind = OperationKind::WaitUntilAt { host, address: address.into(), awaited };
-        self.start(kind, converting(done, drop));
+        let what = Ask::WaitUntilAt { host, address: address.into(), awaited };
+        self.start(what, converting(done, drop));
     }
 
     /// Replaces the member `old` with the host `new`: adds `new` in the role of `old`, waits until

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::api::group::{Group, converting};
 use crate::api::host::Host;
-use crate::engine::OperationKind;
+use crate::engine::Ask;
 use crate::runtime::calls::Callback;
 use crate::runtime::check_members;
 use crate::runtime::pending::{Pending, blocking};
@@ -138,7 +138,8 @@ impl Host {
         let NewGroup { id, machine, members, wish } = new;
         let link = self.link();
         let group = Group::new(id, Arc::clone(link), link.timeout);
-        let open = OperationKind::Open { machine: link.confine_machine(machine), members };
+        let members = members.map(Box::new);
+        let open = Ask::Open { machine: link.confine_machine(machine), members };
         // If opening fails, the state machine must be dropped before the callback runs. With the
         // option `single_thread`, the state machine is dropped on a dedicated thread. Queue the
         // callback on the same thread, so that it runs after the drop.
@@ -147,7 +148,7 @@ impl Host {
             group.link.on_opened(group.id, Arc::clone(&group.is_outdated), wish);
             group
         };
-        link.start_operation(id, OPEN_TIMEOUT, open, converting(callback, on_opened));
+        link.start(id, OPEN_TIMEOUT, open, converting(callback, on_opened));
     }
 }
 

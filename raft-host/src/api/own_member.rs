@@ -1,7 +1,7 @@
 //! The `Group` methods that concern this member: leadership, snapshots, closing and deleting.
 
 use crate::api::group::{Group, converting, number};
-use crate::engine::{Ask, OperationKind};
+use crate::engine::Ask;
 use crate::runtime::calls::Callback;
 use crate::runtime::pending::{Pending, blocking};
 use crate::types::error::Error;
@@ -23,7 +23,7 @@ impl Group {
 
     /// As [`transfer_leadership`](Self::transfer_leadership), with a callback for the result.
     pub fn transfer_leadership_with(&self, host: u64, callback: Callback<()>) {
-        self.ask(Ask::Transfer(host), converting(callback, drop));
+        self.start(Ask::Transfer(host), converting(callback, drop));
     }
 
     /// Waits until another member is the leader. If this member leads, it transfers leadership to
@@ -44,7 +44,7 @@ impl Group {
 
     /// As [`hand_over`](Self::hand_over), with a callback for the result.
     pub fn hand_over_with(&self, callback: Callback<()>) {
-        self.start(OperationKind::HandOver, converting(callback, drop));
+        self.start(Ask::HandOver, converting(callback, drop));
     }
 
     /// Waits until this member's leader term differs from `known_term`, and returns the new value.
@@ -72,7 +72,7 @@ impl Group {
 
     /// As [`watch_leadership`](Self::watch_leadership), with a callback for the result.
     pub fn watch_leadership_with(&self, known_term: u64, callback: Callback<u64>) {
-        self.start(OperationKind::WatchLeadership(known_term), converting(callback, number));
+        self.start(Ask::WatchLeadership(known_term), converting(callback, number));
     }
 
     /// Waits until this member can stop without the group losing its quorum. Enough other voters
@@ -93,7 +93,7 @@ impl Group {
 
     /// As [`wait_until_safe_to_stop`](Self::wait_until_safe_to_stop), with a callback.
     pub fn wait_until_safe_to_stop_with(&self, callback: Callback<()>) {
-        self.start(OperationKind::WaitUntilSafeToStop, converting(callback, drop));
+        self.start(Ask::WaitUntilSafeToStop, converting(callback, drop));
     }
 
     /// Stores a snapshot of everything that this member has applied. Returns the
@@ -115,7 +115,7 @@ impl Group {
 
     /// As [`snapshot`](Self::snapshot), with a callback for the result.
     pub fn snapshot_with(&self, callback: Callback<u64>) {
-        self.start(OperationKind::Snapshot, converting(callback, number));
+        self.start(Ask::Snapshot, converting(callback, number));
     }
 
     /// Closes the group on this host, for all its handles. The member first transfers leadership,
@@ -138,7 +138,7 @@ impl Group {
 
     /// As [`close`](Self::close), with a callback for the result.
     pub fn close_with(&self, callback: Callback<()>) {
-        self.start(OperationKind::Close { deletes: false }, converting(callback, drop));
+        self.start(Ask::CloseGroup { deletes: false }, converting(callback, drop));
     }
 
     /// As [`close`](Self::close), and permanently deletes this host's log and snapshot of the
@@ -161,6 +161,6 @@ impl Group {
 
     /// As [`delete`](Self::delete), with a callback for the result.
     pub fn delete_with(&self, callback: Callback<()>) {
-        self.start(OperationKind::Close { deletes: true }, converting(callback, drop));
+        self.start(Ask::CloseGroup { deletes: true }, converting(callback, drop));
     }
 }

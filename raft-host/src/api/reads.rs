@@ -4,7 +4,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex};
 
 use crate::api::group::{Group, converting, number};
-use crate::engine::{Ask, OperationKind, Reader, panic_text};
+use crate::engine::{Ask, Reader, panic_text};
 use crate::runtime::calls::Callback;
 use crate::runtime::pending::{Pending, blocking};
 use crate::types::error::{Answer, Error};
@@ -27,14 +27,8 @@ impl Group {
 
     /// As [`read`](Self::read). The result goes to a callback, on a thread of the host.
     pub fn read_with(&self, query: impl Into<Vec<u8>>, callback: Callback) {
-        let query = query.into();
-        let min_index = self.min_index;
-        if min_index.is_none() {
-            // Without a minimum index, send the read as a plain `Request`, which is cheaper than
-            // the general `Operation` below.
-            return self.ask(Ask::Read(query), callback);
-        }
-        self.start(OperationKind::Read { reader: Reader::Query(query), min_index }, callback);
+        let reader = Reader::Query(query.into());
+        self.start(Ask::Read { reader, min_index: self.min_index }, callback);
     }
 
     /// As [`read`](Self::read), with a function instead of a query. The function runs on a thread
@@ -85,7 +79,7 @@ impl Group {
                 value.map_err(|text| Error::misuse(format!("the read function panicked: {text}")))
             }));
         };
-        self.start(OperationKind::Read { reader, min_index: self.min_index }, Box::new(on_answer));
+        self.start(Ask::Read { reader, min_index: self.min_index }, Box::new(on_answer));
     }
 
     /// Returns a handle of the same group whose reads are local: they need no message and no
@@ -122,7 +116,7 @@ impl Group {
 
     /// As [`barrier`](Self::barrier), with a callback for the result.
     pub fn barrier_with(&self, callback: Callback<u64>) {
-        let barrier = OperationKind::Read { reader: Reader::Index, min_index: None };
+        let barrier = Ask::Read { reader: Reader::Index, min_index: None };
         self.start(barrier, converting(callback, number));
     }
 
@@ -144,6 +138,6 @@ impl Group {
 
     /// As [`wait_for_newer`](Self::wait_for_newer), with a callback for the result.
     pub fn wait_for_newer_with(&self, index: u64, callback: Callback<u64>) {
-        self.start(OperationKind::WaitForNewer(index), converting(callback, number));
+        self.start(Ask::WaitForNewer(index), converting(callback, number));
     }
 }

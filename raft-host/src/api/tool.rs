@@ -9,7 +9,7 @@ use std::time::Duration;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use crate::api::group::Group;
-use crate::engine::{Awaited, OperationKind};
+use crate::engine::{Ask, Awaited};
 use crate::runtime::Link;
 use crate::runtime::calls::{Callback, for_pending};
 use crate::runtime::control::{Socket, status};
@@ -73,8 +73,8 @@ fn send_answers(answers: Vec<Pending>, groups: &[Group], socket: &Socket) -> io:
 fn withdraw(group: &Group) {
     let Some(tool) = &group.tool else { return };
     group.is_closed.store(true, Ordering::Relaxed);
-    let kind = OperationKind::Withdraw(tool.last_call.load(Ordering::Relaxed));
-    drop(Pending::of(|done| group.link.start_operation(group.id, group.timeout, kind, done)));
+    let what = Ask::Withdraw(tool.last_call.load(Ordering::Relaxed));
+    drop(Pending::of(|done| group.link.start(group.id, group.timeout, what, done)));
 }
 
 fn unknown_call() -> Error {

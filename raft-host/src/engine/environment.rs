@@ -68,13 +68,6 @@ pub trait Environment {
     /// Moves the application's new calls into `requests`, which is empty.
     fn take_requests(&mut self, requests: &mut Vec<Request>);
 
-    /// Moves the application's new operations into `operations`. Operations are the calls that have
-    /// no variant in the enum [`Ask`], so `take_requests` does not return them. The default
-    /// implementation adds nothing.
-    fn take_operations(&mut self, operations: &mut Vec<Operation>) {
-        let _ = operations;
-    }
-
     /// Delivers the results of calls, and empties the list. Callers may make new calls immediately.
     fn answer(&mut self, answers: &mut Vec<(u64, Answer)>);
 
@@ -120,60 +113,26 @@ pub struct Request {
     pub what: Ask,
 }
 
-/// The action that a call requests.
+/// The action that a call requests. The variants are documented at the corresponding methods of
+/// [`Group`](crate::Group). Every write and read is moved as an `Ask`, so rare variants box what
+/// would make it larger.
+#[expect(missing_docs)]
 pub enum Ask {
-    /// Open the group with this state machine.
-    Open(Box<dyn StateMachine>),
-    /// Replicate a command.
-    Propose(CommandKind, Vec<u8>),
-    /// Run a query.
-    Read(Vec<u8>),
-    /// Transfer leadership to the host with this id.
-    Transfer(u64),
-    /// Transfer leadership away from this host in all groups. The call completes when the transfers
-    /// are done.
-    Close,
-}
-
-/// An application call that has no variant in the enum [`Ask`]. This type exists because `Ask` is
-/// part of the released API, where new variants would be a breaking change.
-#[non_exhaustive]
-pub struct Operation {
-    pub(crate) group: u64,
-    pub(crate) call: u64,
-    pub(crate) deadline: Duration,
-    pub(crate) kind: OperationKind,
-    /// The number of `Request`s in the same batch that were made before this operation. The engine
-    /// uses it to handle requests and operations in their original order.
-    pub(crate) requests_before: usize,
-}
-
-impl Operation {
-    /// Creates an operation, for the simulator. The arguments have the same meaning as the fields
-    /// of a [`Request`].
-    #[doc(hidden)]
-    #[must_use]
-    pub const fn new(group: u64, call: u64, deadline: Duration, kind: OperationKind) -> Self {
-        Self { group, call, deadline, kind, requests_before: usize::MAX }
-    }
-}
-
-/// The action that an operation requests. Each variant is documented at the corresponding method of
-/// [`Group`](crate::Group).
-#[doc(hidden)]
-#[non_exhaustive]
-pub enum OperationKind {
     /// Open a group. `members` overrides the initial members in the host's options.
     Open {
         machine: Box<dyn StateMachine>,
-        members: Option<BTreeMap<u64, String>>,
+        members: Option<Box<BTreeMap<u64, String>>>,
     },
-    Close {
+    CloseGroup {
         deletes: bool,
     },
+    /// Transfer leadership away from this host in all groups. The call completes when the transfers
+    /// are done.
+    CloseHost,
+    Propose(CommandKind, Vec<u8>),
     ProposeOnce {
-        id: Vec<u8>,
-        command: Vec<u8>,
+        id: Box<[u8]>,
+        command: Box<[u8]>,
     },
     /// Read from the state machine. The read is linearizable if `min_index` is `None`.
     Read {
@@ -188,14 +147,12 @@ pub enum OperationKind {
         term: u64,
         has_failed: bool,
     },
-    AddLearner {
-        host: u64,
-        address: String,
-    },
+    /// Transfer leadership to the host with this id.
+    Transfer(u64),
     WaitUntilVoter(u64),
     WaitUntilAt {
         host: u64,
-        address: String,
+        address: Box<str>,
         awaited: Awaited,
     },
     WaitUntilSafeToStop,
@@ -219,7 +176,23 @@ pub enum OperationKind {
     CheckSnapshot,
 }
 
-/// What `OperationKind::WaitUntilAt` waits for.
+const _: () = assert!(size_of::<Ask>() <= 40);
+
+impl Ask {
+    /// Opens a group whose initial members are those in the host's options.
+    #[must_use]
+    pub fn open(machine: Box<dyn StateMachine>) -> Self {
+        Self::Open { machine, members: None }
+    }
+
+    /// A linearizable read with this query.
+    #[must_use]
+    pub const fn read(query: Vec<u8>) -> Self {
+        Self::Read { reader: Reader::Query(query), min_index: None }
+    }
+}
+
+/// What `Ask::WaitUntilAt` waits for.
 #[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Awaited {
@@ -229,21 +202,6 @@ pub enum Awaited {
     RoleDespiteRefusals,
     /// Like `Role`, but a learner must have the state too. A voter always has it.
     RoleAndState,
-}
-
-impl std::fmt::Debug for Operation {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Operation")
-            .field("group", &self.group)
-            .field("call", &self.call)
-            .finish_non_exhaustive()
-    }
-}
-
-impl std::fmt::Debug for OperationKind {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("OperationKind").finish_non_exhaustive()
-    }
 }
 
 impl std::fmt::Debug for Request {

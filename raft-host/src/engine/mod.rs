@@ -61,9 +61,7 @@ pub(crate) use self::backups::source::Source;
 pub use self::backups::stored_groups;
 pub(crate) use self::backups::{Opened, Unread, raised_term};
 pub(crate) use self::disk::open_group;
-pub use self::environment::{
-    Ask, Awaited, Certificate, Environment, Operation, OperationKind, Request,
-};
+pub use self::environment::{Ask, Awaited, Certificate, Environment, Request};
 #[doc(hidden)]
 pub use self::failure::cure_if_undecodable;
 pub(crate) use self::failure::{guarded, panic_text};

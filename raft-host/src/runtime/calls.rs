@@ -7,8 +7,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
-use crate::engine::buffers::KEPT_ITEMS;
-use crate::engine::{Ask, CommandKind, Operation, OperationKind, Request};
+use crate::engine::{Ask, CommandKind, Reader, Request};
 use crate::types::error::{Answer, Error, ErrorKind, number_answer};
 use crate::types::lock;
 
@@ -81,15 +80,8 @@ pub(crate) fn check_may_wait() -> Result<(), Error> {
     Ok(())
 }
 
-/// An application call that is queued for the engine. A `Request` holds one of the basic calls in
-/// the enum `Ask`, such as a proposal. An `Operation` holds any other call.
-pub(crate) enum Call {
-    Request(Request),
-    Operation(Operation),
-}
-
-/// The kind of a call. It is stored apart from the `Call` itself, because the kind is still needed
-/// after the engine has taken the `Call` from the queue.
+/// The kind of a call. It is stored apart from the `Request`, because the kind is still needed
+/// after the engine has taken the `Request` from the queue.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
 enum Kind {
     Write,
@@ -99,21 +91,14 @@ enum Kind {
     Other,
 }
 
-impl Call {
-    const fn kind(&self) -> Kind {
-        use CommandKind::{AddMember, RemoveMember};
-        match self {
-            Self::Request(Request { what: Ask::Propose(AddMember | RemoveMember, _), .. }) => {
-                Kind::Other
-            }
-            Self::Request(Request { what: Ask::Propose(..), .. })
-            | Self::Operation(Operation { kind: OperationKind::ProposeOnce { .. }, .. }) => {
-                Kind::Write
-            }
-            Self::Operation(Operation { kind: OperationKind::WatchLeadership(term), .. }) => {
-                Kind::LeadershipWatch(*term)
-            }
-            _ => Kind::Other,
+impl Kind {
+    const fn of(what: &Ask) -> Self {
+        use CommandKind::{AddLearner, AddMember, RemoveMember};
+        match what {
+            Ask::Propose(AddMember | AddLearner | RemoveMember, _) => Self::Other,
+            Ask::Propose(..) | Ask::ProposeOnce { .. } => Self::Write,
+            Ask::WatchLeadership(term) => Self::LeadershipWatch(*term),
+            _ => Self::Other,
         }
     }
 }
@@ -132,11 +117,6 @@ struct Inner {
     free: Vec<u32>,
     /// The calls that the engine's thread has not dequeued yet.
     requests: Vec<Request>,
-    operations: Vec<Operation>,
-    /// How many of the queued `operations` the engine may dequeue. Set to the length of
-    /// `operations` each time the engine dequeues `requests`. Operations queued after that must
-    /// wait, or they could overtake a request that is still queued.
-    due_operations: usize,
     /// Whether the engine's thread sleeps and must be woken.
     is_asleep: bool,
     /// `answered_writes` counts the writes completed since the last [`Calls::wait_for_writes`]. The
@@ -209,42 +189,27 @@ impl Inner {
         Some(Receiver { group: slot.group, is_for_pending: slot.is_for_pending, callback })
     }
 
-    fn push(&mut self, operation: Operation) {
-        self.operations.push(Operation { requests_before: self.requests.len(), ..operation });
-    }
-
     /// Removes queued commands, reads and watches whose deadline is earlier than `before`, so that
-    /// the queue does not keep growing while the engine hangs. Returns the removed operations
-    /// instead of dropping them, because they may own application closures.
-    fn dequeue_late(&mut self, before: Duration) -> Vec<Operation> {
-        use OperationKind::{Cancel, ProposeOnce, Read, WaitForNewer, WatchLeadership};
-        let mut kept = 0;
-        let mut new_places = vec![0];
-        self.requests.retain(|it| {
-            let stays =
-                it.deadline >= before || !matches!(it.what, Ask::Propose(..) | Ask::Read(_));
-            kept += usize::from(stays);
-            new_places.push(kept);
-            stays
-        });
-        // Each `Operation` stores how many `Request`s were queued before it, to preserve the order
-        // of calls. Removing requests makes these counts wrong, so correct them below. Leave the
-        // first `due` operations alone: their counts refer to requests that the engine has already
-        // taken.
-        let due = self.due_operations.min(self.operations.len());
-        let is_late = |it: &mut Operation| {
-            it.requests_before = new_places.get(it.requests_before).copied().unwrap_or(kept);
+    /// the queue does not keep growing while the engine hangs. Returns those that own a closure of
+    /// the application, and drops the others.
+    fn dequeue_late(&mut self, before: Duration) -> Vec<Request> {
+        use Ask::{Cancel, Propose, ProposeOnce, Read, WaitForNewer, WatchLeadership};
+        use Reader::{AfterPersist, Function};
+        let is_late = |it: &mut Request| {
             it.deadline < before
                 && matches!(
-                    it.kind,
-                    ProposeOnce { .. }
+                    it.what,
+                    Propose(..)
+                        | ProposeOnce { .. }
                         | Read { .. }
                         | WaitForNewer(_)
                         | WatchLeadership(_)
                         | Cancel(_)
                 )
         };
-        self.operations.extract_if(due.., is_late).collect()
+        let late = self.requests.extract_if(.., is_late);
+        late.filter(|it| matches!(it.what, Read { reader: Function(_) | AfterPersist(_), .. }))
+            .collect()
     }
 
     /// The numbers and kinds of the pending calls that satisfy `is_wanted`.
@@ -256,15 +221,14 @@ impl Inner {
 }
 
 impl Calls {
-    /// Queues the call that the closure `request` builds from a new call number. Returns whether to
-    /// wake the engine's thread.
+    /// Queues a call under a new call number. Returns whether to wake the engine's thread.
     #[inline(always)]
     pub(crate) fn start(
         &self,
         group: u64,
         deadline: Duration,
+        what: Ask,
         callback: Callback,
-        request: impl FnOnce(u64) -> Call,
     ) -> bool {
         let is_for_pending = IS_FOR_PENDING.get();
         let mut inner = lock(&self.inner);
@@ -286,8 +250,7 @@ impl Calls {
         slot.is_for_pending = is_for_pending;
         slot.callback = Some(callback);
         let call = u64::from(slot.uses) << 32 | u64::from(place);
-        let request = request(call);
-        slot.kind = request.kind();
+        slot.kind = Kind::of(&what);
         inner.pending_writes += usize::from(slot.kind == Kind::Write);
         if slot.kind != Kind::Write {
             LAST_CALL.set(call);
@@ -297,10 +260,7 @@ impl Calls {
                 self.has_writes.notify_one();
             }
         }
-        match request {
-            Call::Request(request) => inner.requests.push(request),
-            Call::Operation(operation) => inner.push(operation),
-        }
+        inner.requests.push(Request { group, call, deadline, what });
         std::mem::take(&mut inner.is_asleep)
     }
 
@@ -312,7 +272,7 @@ impl Calls {
         let Some(&Slot { deadline, group, callback: Some(_), .. }) = slot else {
             return false;
         };
-        inner.push(Operation::new(group, 0, deadline, OperationKind::Cancel(call)));
+        inner.requests.push(Request { group, call: 0, deadline, what: Ask::Cancel(call) });
         std::mem::take(&mut inner.is_asleep)
     }
 
@@ -320,26 +280,14 @@ impl Calls {
     pub(crate) fn take_requests(&self, out: &mut Vec<Request>) {
         let mut inner = lock(&self.inner);
         inner.is_asleep = false;
-        inner.due_operations = inner.operations.len();
         std::mem::swap(&mut inner.requests, out);
-    }
-
-    /// Dequeues the operations that were already queued when `take_requests` last ran. Calls wait
-    /// in two queues, one for `Request` and one for `Operation`, but must keep their order. A newer
-    /// operation may have been made after a request that is still queued. So newer operations wait
-    /// for the next round.
-    pub(crate) fn take_operations(&self, out: &mut Vec<Operation>) {
-        let mut inner = lock(&self.inner);
-        let due = std::mem::take(&mut inner.due_operations).min(inner.operations.len());
-        out.extend(inner.operations.drain(..due));
-        inner.operations.shrink_to(KEPT_ITEMS);
     }
 
     /// Returns whether the engine's thread may sleep. If it may, the next call from the application
     /// wakes the thread.
     pub(crate) fn fall_asleep(&self) -> bool {
         let mut inner = lock(&self.inner);
-        inner.is_asleep = inner.requests.is_empty() && inner.operations.is_empty();
+        inner.is_asleep = inner.requests.is_empty();
         inner.is_asleep
     }
 
@@ -393,10 +341,9 @@ impl Calls {
         };
         let mut replies: Vec<Reply> = late.into_iter().filter_map(fail).collect();
         let dequeued = inner.dequeue_late(before);
-        if let Some(&Operation { group, .. }) = dequeued.first() {
-            // Dropping the dequeued operations can run the application's destructors, and the
-            // watchdog thread must not run application code. So move the operations into a
-            // callback, which drops them.
+        if let Some(&Request { group, .. }) = dequeued.first() {
+            // Dropping the dequeued reads can run the application's destructors, and the watchdog
+            // thread must not run application code. So move them into a callback, which drops them.
             let callback = Box::new(move |_| drop(dequeued));
             replies
                 .push(Reply(Receiver { group, is_for_pending: false, callback }, Ok(Vec::new())));
@@ -406,7 +353,7 @@ impl Calls {
 
     /// Called when the engine has stalled, to tell the application that this member is not the
     /// leader. Completes with term 0 every leadership watch whose caller believes that this member
-    /// leads. For each such watch, also queues a `Resign` operation, which the engine handles
+    /// leads. For each such watch, also queues a `Resign` request, which the engine handles
     /// before any later call. Without resigning, the member could continue to lead in the same
     /// term, and a leader-only task could start twice in that term.
     pub(crate) fn end_terms(&self) -> Vec<Reply> {
@@ -414,8 +361,9 @@ impl Calls {
         let mut replies = Vec::new();
         for (call, kind) in inner.find(|slot| matches!(slot.kind, Kind::LeadershipWatch(1..))) {
             if let (Kind::LeadershipWatch(term), Some(receiver)) = (kind, inner.take(call)) {
-                let resign = OperationKind::Resign { term, has_failed: false };
-                inner.push(Operation::new(receiver.group, 0, Duration::MAX, resign));
+                let what = Ask::Resign { term, has_failed: false };
+                let group = receiver.group;
+                inner.requests.push(Request { group, call: 0, deadline: Duration::MAX, what });
                 replies.push(Reply(receiver, number_answer(0)));
             }
         }
@@ -427,9 +375,8 @@ impl Calls {
     pub(crate) fn close(&self, error: &Error) -> Vec<Reply> {
         let mut inner = lock(&self.inner);
         inner.closed.get_or_insert_with(|| error.clone());
-        let queued = (std::mem::take(&mut inner.requests), std::mem::take(&mut inner.operations));
-        let unseen = queued.0.iter().map(|it| it.call).chain(queued.1.iter().map(|it| it.call));
-        let unseen: Vec<Receiver> = unseen.filter_map(|call| inner.take(call)).collect();
+        let queued = std::mem::take(&mut inner.requests);
+        let unseen: Vec<Receiver> = queued.iter().filter_map(|it| inner.take(it.call)).collect();
         inner.free.clear();
         let slots = std::mem::take(&mut inner.slots);
         drop(inner);
@@ -456,9 +403,7 @@ mod tests {
         let calls = Calls::default();
         let start = || {
             let (pending, callback) = Pending::new();
-            let deadline = Duration::ZERO;
-            let request = |call| Request { group: 1, call, deadline, what: Ask::Read(Vec::new()) };
-            calls.start(1, deadline, callback, |call| Call::Request(request(call)));
+            calls.start(1, Duration::ZERO, Ask::read(Vec::new()), callback);
             pending
         };
         let seen = start();
@@ -473,18 +418,14 @@ mod tests {
     #[test]
     fn overdue_calls_are_dequeued_and_remaining_calls_keep_their_order() {
         let calls = Calls::default();
-        for deadline in [1, 3, 1, 3].map(Duration::from_secs) {
-            let request = |call| Request { group: 1, call, deadline, what: Ask::Read(Vec::new()) };
-            let watch = |call| Operation::new(1, call, deadline, OperationKind::WaitForNewer(0));
-            calls.start(1, deadline, Box::new(drop), |call| Call::Request(request(call)));
-            calls.start(1, deadline, Box::new(drop), |call| Call::Operation(watch(call)));
+        for (group, seconds) in [(1, 1), (3, 3), (5, 1), (7, 3)] {
+            let deadline = Duration::from_secs(seconds);
+            calls.start(group, deadline, Ask::read(Vec::new()), Box::new(drop));
+            calls.start(group + 1, deadline, Ask::WaitForNewer(0), Box::new(drop));
         }
         calls.expire(Duration::from_secs(2), "late");
         let mut requests = Vec::new();
-        let mut operations = Vec::new();
         calls.take_requests(&mut requests);
-        calls.take_operations(&mut operations);
-        let places: Vec<usize> = operations.iter().map(|it| it.requests_before).collect();
-        assert_eq!((requests.len(), places), (2, vec![1, 2]));
+        assert_eq!(requests.iter().map(|it| it.group).collect::<Vec<_>>(), [3, 4, 7, 8]);
     }
 }

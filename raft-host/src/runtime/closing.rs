@@ -145,7 +145,7 @@ impl Link {
     /// Hands leadership over to other members. The host closes even if that fails.
     fn hand_over(&self) {
         let pending =
-            Pending::of(|callback| self.start(0, self.hand_over_timeout, Ask::Close, callback));
+            Pending::of(|callback| self.start(0, self.hand_over_timeout, Ask::CloseHost, callback));
         pending.wait_at_most(self.hand_over_timeout.saturating_add(HAND_OVER_GRACE));
     }
 

@@ -11,7 +11,7 @@ use super::names::Dial;
 use super::sockets::Sockets;
 use super::task::Task;
 use super::{Input, Link, syncs, workers};
-use crate::engine::{Certificate, Done, Engine, Environment, Job, Operation, Request, SyncJob};
+use crate::engine::{Certificate, Done, Engine, Environment, Job, Request, SyncJob};
 use crate::types::error::Answer;
 use crate::types::event::Event;
 use crate::types::metrics::Metrics;
@@ -83,10 +83,6 @@ impl Environment for System {
 
     fn take_requests(&mut self, requests: &mut Vec<Request>) {
         self.link.calls.take_requests(requests);
-    }
-
-    fn take_operations(&mut self, operations: &mut Vec<Operation>) {
-        self.link.calls.take_operations(operations);
     }
 
     fn answer(&mut self, answers: &mut Vec<(u64, Answer)>) {

@@ -78,19 +78,16 @@ struct Backoff {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::{Ask, CommandKind, Request};
-    use crate::runtime::calls::Call;
+    use crate::engine::{Ask, CommandKind};
 
     const fn on_linux(wait: Duration) -> Duration {
         if cfg!(target_os = "linux") { wait } else { Duration::ZERO }
     }
 
     fn write(calls: &Calls, count: usize) {
-        let deadline = Duration::MAX;
-        let what = || Ask::Propose(CommandKind::Plain, Vec::new());
         for _ in 0..count {
-            let request = |call| Call::Request(Request { group: 1, call, deadline, what: what() });
-            calls.start(1, deadline, Box::new(drop), request);
+            let what = Ask::Propose(CommandKind::Plain, Vec::new());
+            calls.start(1, Duration::MAX, what, Box::new(drop));
         }
     }
 

@@ -18,8 +18,8 @@ use super::single::Single;
 use super::task::Task;
 use super::tls::Expiry;
 use super::verifier::schedule::{Schedule, Wish};
-use crate::engine::{Ask, Done, Operation, OperationKind, Request, SharedStatus};
-use crate::runtime::calls::{Call, Callback, Calls, FORKED};
+use crate::engine::{Ask, Done, SharedStatus};
+use crate::runtime::calls::{Callback, Calls, FORKED};
 use crate::types::error::Error;
 use crate::types::event::Event;
 use crate::types::histogram::Histogram;
@@ -143,38 +143,15 @@ impl Link {
 
     /// Queues a request for the engine. The callback gets the result, or an error after `timeout`.
     pub(crate) fn start(&self, group: u64, timeout: Duration, what: Ask, callback: Callback) {
-        let request = move |call, deadline| Call::Request(Request { group, call, deadline, what });
-        self.start_call((group, timeout), callback, request);
-    }
-
-    /// Like [`start`](Self::start), but queues an `Operation` instead of a `Request`.
-    pub(crate) fn start_operation(
-        &self,
-        group: u64,
-        timeout: Duration,
-        kind: OperationKind,
-        callback: Callback,
-    ) {
-        let operation =
-            move |call, deadline| Call::Operation(Operation::new(group, call, deadline, kind));
-        self.start_call((group, timeout), callback, operation);
-    }
-
-    fn start_call(
-        &self,
-        (group, timeout): (u64, Duration),
-        callback: Callback,
-        make: impl FnOnce(u64, Duration) -> Call + Send + 'static,
-    ) {
         if self.process != this_process() {
             callback(Err(Error::misuse(FORKED)));
             return;
         }
         if let Some(port) = &self.port {
-            return (port.call)(timeout, callback, Box::new(make));
+            return (port.call)(group, timeout, what, callback);
         }
         let deadline = self.now().saturating_add(timeout);
-        if self.calls.start(group, deadline, callback, |call| make(call, deadline)) {
+        if self.calls.start(group, deadline, what, callback) {
             self.wake();
         }
     }

@@ -4,17 +4,15 @@ use std::panic::RefUnwindSafe;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use super::calls::{Call, Callback};
-
-/// A function that builds a `Call`, given the call's number and deadline.
-pub(crate) type MakeCall = Box<dyn FnOnce(u64, Duration) -> Call + Send>;
+use super::calls::Callback;
+use crate::engine::Ask;
 
 /// Forwards the calls from a member's group handles to a simulation.
 pub(crate) struct Port {
     /// A number that changes with each start of the member.
     pub(crate) life: u64,
-    /// Passes a call, with its timeout, to the simulation's thread.
-    pub(crate) call: Box<dyn Fn(Duration, Callback, MakeCall) + Send + Sync + RefUnwindSafe>,
+    /// Passes a call, with its group and its timeout, to the simulation's thread.
+    pub(crate) call: Box<dyn Fn(u64, Duration, Ask, Callback) + Send + Sync + RefUnwindSafe>,
     /// The member's virtual clock as of the latest iteration of its event loop.
     pub(crate) clock: Mutex<Duration>,
 }

@@ -13,10 +13,9 @@ use super::network::address_text;
 use super::referee::Referee;
 use super::simulation::GROUP;
 use super::world::{MILLIS, World};
-use crate::engine::{Job, Operation, OperationKind, Request};
+use crate::engine::{Ask, Job, Request};
 use crate::runtime::Link;
-use crate::runtime::calls::Call;
-use crate::runtime::port::{MakeCall, Port};
+use crate::runtime::port::Port;
 use crate::types::error::{Answer, Error, ErrorKind};
 use crate::types::event::Event;
 use crate::types::lock;
@@ -163,9 +162,10 @@ impl Cluster {
     pub(super) fn call(
         &mut self,
         (id, life): (u64, u64),
+        group: u64,
         timeout: Duration,
+        what: Ask,
         mut reply: Reply,
-        make: MakeCall,
     ) {
         let Some(member) = self.member(id, life) else {
             let reason = format!("member {id} has crashed: restart it, and use its new handle");
@@ -176,17 +176,14 @@ impl Cluster {
         let call = member.last_call;
         member.replies.insert(call, reply);
         let now = self.world.clock(host);
-        let deadline = now + timeout.min(MAX_TIMEOUT);
-        match make(call, now.saturating_add(timeout)) {
-            Call::Operation(watch) if is_watch(&watch) => {
-                self.world.operate(host, watch);
-                return self.run_for(0);
-            }
-            Call::Operation(other) => self.world.operate(host, Operation { deadline, ..other }),
-            Call::Request(request) => self.world.request(host, Request { deadline, ..request }),
-        }
+        let is_watch = is_watch(&what);
+        let deadline =
+            now.saturating_add(if is_watch { timeout } else { timeout.min(MAX_TIMEOUT) });
+        self.world.request(host, Request { group, call, deadline, what });
         self.run_for(0);
-        while self.member(id, life).is_some_and(|member| member.replies.contains_key(&call)) {
+        while !is_watch
+            && self.member(id, life).is_some_and(|member| member.replies.contains_key(&call))
+        {
             self.step(u64::MAX);
         }
     }
@@ -211,10 +208,10 @@ impl Cluster {
     }
 }
 
-/// Whether an operation waits for a change of the state or of the leadership. Usually that change
+/// Whether a call waits for a change of the state or of the leadership. Usually that change
 /// happens only after the test makes another call.
-const fn is_watch(operation: &Operation) -> bool {
-    matches!(operation.kind, OperationKind::WaitForNewer(_) | OperationKind::WatchLeadership(_))
+const fn is_watch(what: &Ask) -> bool {
+    matches!(what, Ask::WaitForNewer(_) | Ask::WatchLeadership(_))
 }
 
 impl Conditions for Cluster {

@@ -7,10 +7,10 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use super::cluster::Cluster;
-use crate::engine::guarded;
+use crate::engine::{Ask, guarded};
 use crate::runtime::calls::{Callback, check_may_wait, enter_host_thread, is_host_thread};
 use crate::runtime::pending::Pending;
-use crate::runtime::port::{MakeCall, Port};
+use crate::runtime::port::Port;
 use crate::runtime::stack::thread_for_program;
 use crate::types::error::{Answer, Error};
 use crate::types::lock;
@@ -25,7 +25,13 @@ enum Task {
     /// A call on a member. The pair holds the member's id and its `Port::life`, a number that
     /// changes with each start of the member. Comparing that number keeps a call made before a
     /// crash from reaching the restarted member.
-    Call((u64, u64), Duration, Reply, MakeCall),
+    Call {
+        member: (u64, u64),
+        group: u64,
+        timeout: Duration,
+        what: Ask,
+        reply: Reply,
+    },
     Run(Box<dyn FnOnce(&mut Cluster) + Send>),
     End,
 }
@@ -65,7 +71,9 @@ impl Driver {
             enter_host_thread();
             loop {
                 match queued.recv_timeout(MAX_IDLE) {
-                    Ok(Task::Call(to, limit, reply, make)) => cluster.call(to, limit, reply, make),
+                    Ok(Task::Call { member, group, timeout, what, reply }) => {
+                        cluster.call(member, group, timeout, what, reply);
+                    }
                     Ok(Task::Run(act)) => act(&mut cluster),
                     Err(RecvTimeoutError::Timeout) => cluster.refuse_watches(),
                     Ok(Task::End) | Err(_) => break,
@@ -82,8 +90,9 @@ impl Driver {
         self.starts += 1;
         let life = self.starts;
         let tasks = self.tasks.clone();
-        let call = Box::new(move |timeout, callback, make| {
-            let _ = tasks.send(Task::Call((member, life), timeout, Reply(Some(callback)), make));
+        let call = Box::new(move |group, timeout, what, callback| {
+            let reply = Reply(Some(callback));
+            let _ = tasks.send(Task::Call { member: (member, life), group, timeout, what, reply });
         });
         Port { life, call, clock: Mutex::default() }
     }

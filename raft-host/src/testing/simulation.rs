@@ -9,7 +9,7 @@ use super::driver::Driver;
 use super::observed::{Observed, Subject};
 use super::referee::{Failure, Referee};
 use crate::api::group::Group;
-use crate::engine::OperationKind;
+use crate::engine::Ask;
 use crate::runtime::pending::Pending;
 use crate::types::error::Error;
 use crate::types::lock;
@@ -336,7 +336,7 @@ impl<G> Simulation<G> {
         let link =
             self.driver.run(move |cluster| cluster.start(member, port, has_own_digest))??;
         let group = Group::new(GROUP, Arc::clone(&link), link.timeout);
-        let open = OperationKind::Open { machine: Box::new(machine), members: None };
+        let open = Ask::open(Box::new(machine));
         if let Err(error) = Pending::of(|reply| group.start(open, reply)).wait() {
             self.driver.run(move |cluster| cluster.crash(member))?;
             let reason = format!("member {member} does not start: {}", error.reason);

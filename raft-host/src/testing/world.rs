@@ -9,7 +9,7 @@ use raftcore_log::{Folder, PowerLoss, SimDisk};
 
 use super::network::{End, Network, address_text};
 use super::random::Random;
-use crate::engine::{Done, Engine, Job, Operation, Request, SyncJob};
+use crate::engine::{Done, Engine, Job, Request, SyncJob};
 use crate::types::error::Error;
 use crate::types::options::Options;
 
@@ -63,7 +63,6 @@ pub struct SimHost {
     pub(super) turn_at: u64,
     /// The calls that the engine has not taken yet.
     pub(super) requests: Vec<Request>,
-    pub(super) operations: Vec<Operation>,
 }
 
 impl SimHost {
@@ -81,7 +80,6 @@ impl SimHost {
             engine: None,
             turn_at: 0,
             requests: Vec::new(),
-            operations: Vec::new(),
         }
     }
 
@@ -181,7 +179,6 @@ impl<E> World<E> {
             _ => true,
         });
         state.requests.clear();
-        state.operations.clear();
         state.life += 1;
         state.started = None;
         state.engine.take()
@@ -190,13 +187,6 @@ impl<E> World<E> {
     /// Queues a call for a host. If the host is down, it handles the call after its next start.
     pub fn request(&mut self, host: usize, request: Request) {
         self.hosts[host].requests.push(request);
-        self.wake(host, 0);
-    }
-
-    /// Like `request`, but queues an `Operation` instead of a `Request`.
-    pub fn operate(&mut self, host: usize, operation: Operation) {
-        let SimHost { requests, operations, .. } = &mut self.hosts[host];
-        operations.push(Operation { requests_before: requests.len(), ..operation });
         self.wake(host, 0);
     }
 

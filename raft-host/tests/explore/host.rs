@@ -109,7 +109,7 @@ impl Host {
         let engine = Engine::new(options, folder, &address(options.id), seed).unwrap();
         let outside = Outside { started: now, now, ..Outside::default() };
         let mut host = Self { engine, disk, outside };
-        host.ask(0, Ask::Open(Box::<History>::default()), 100 * ELECTION);
+        host.ask(0, Ask::open(Box::<History>::default()), 100 * ELECTION);
         host
     }
 

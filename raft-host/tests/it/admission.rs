@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, CommandKind, OperationKind, add_member};
+use raftcore_host::engine::{Ask, CommandKind, add_member};
 use raftcore_host::{FirstStart, Options, Status, recover_lost_quorum_on};
 use raftcore_log::{Folder, SimDisk};
 
@@ -20,13 +20,13 @@ const SECOND: u64 = 2;
 
 fn open_second(engines: &mut Engines, host: u64, founders: &[u64]) {
     let members: BTreeMap<_, _> = founders.iter().map(|id| (*id, format!("host-{id}:1"))).collect();
-    let (machine, members) = (Probe::boxed(&Arc::<Controls>::default()), Some(members));
-    let call = engines.operate_in(SECOND, host, OperationKind::Open { machine, members });
+    let (machine, members) = (Probe::boxed(&Arc::<Controls>::default()), Some(Box::new(members)));
+    let call = engines.ask_in(SECOND, host, Ask::Open { machine, members });
     engines.wait(call).unwrap();
 }
 
 fn close_second(engines: &mut Engines, host: u64, deletes: bool) {
-    let call = engines.operate_in(SECOND, host, OperationKind::Close { deletes });
+    let call = engines.ask_in(SECOND, host, Ask::CloseGroup { deletes });
     engines.wait(call).unwrap();
 }
 
@@ -127,7 +127,7 @@ fn a_host_with_rolled_back_data_does_not_vote_in_a_group_it_forgot() {
         assert_eq!(second(&engines, 3).member, 0);
         engines.ask_in(SECOND, 1, Ask::Propose(CommandKind::AddMember, add_member(3, "host-3:1")));
         engines.run_until(|engines| votes(second(engines, 3)));
-        let read = engines.ask_in(SECOND, 3, Ask::Read(Vec::new()));
+        let read = engines.ask_in(SECOND, 3, Ask::read(Vec::new()));
         assert_eq!(engines.wait(read).unwrap(), b"paid");
     }
 }
@@ -230,7 +230,7 @@ fn a_host_that_was_removed_and_added_while_down_rejoins_when_it_starts() {
     for (is_durable, is_compacted) in [(true, false), (true, true), (false, false), (false, true)] {
         let mut engines = Engines::founded(3);
         engines.write(1, "a");
-        let snapshot = engines.operate(3, OperationKind::Snapshot);
+        let snapshot = engines.ask(3, Ask::Snapshot);
         engines.wait(snapshot).unwrap();
         engines.write(3, "b");
         engines.stop(3);
@@ -238,7 +238,7 @@ fn a_host_that_was_removed_and_added_while_down_rejoins_when_it_starts() {
         for command in ["c", "d"] {
             engines.write(1, command);
             if is_compacted {
-                let snapshot = engines.operate(1, OperationKind::Snapshot);
+                let snapshot = engines.ask(1, Ask::Snapshot);
                 engines.wait(snapshot).unwrap();
             }
         }
@@ -247,7 +247,7 @@ fn a_host_that_was_removed_and_added_while_down_rejoins_when_it_starts() {
             engines.controls.insert(3, Arc::default());
         }
         engines.start(3);
-        let early = engines.ask(3, Ask::Read(Vec::new()));
+        let early = engines.ask(3, Ask::read(Vec::new()));
         engines.run_until(|engines| engines.status(3).member == 4 && votes(engines.status(3)));
         assert_eq!(engines.wait(early).unwrap(), b"a b c d");
         engines.write(3, "e");
@@ -308,7 +308,7 @@ fn a_host_that_was_removed_while_it_was_down_learns_of_its_removal() {
 fn a_host_keeps_its_database_when_its_raft_node_id_changes_twice() {
     let mut engines = Engines::founded(3);
     engines.write(3, "a");
-    let snapshot = engines.operate(3, OperationKind::Snapshot);
+    let snapshot = engines.ask(3, Ask::Snapshot);
     engines.wait(snapshot).unwrap();
     for member in [4, 5] {
         engines.stop(3);
@@ -336,7 +336,7 @@ fn a_rolled_back_host_can_rejoin_a_group_that_skipped_a_failing_command() {
     engines.run(3 * ELECTION_TIMEOUT);
     let failed = |host| Some((host, second(&engines, host).failed_command?));
     let (host, command) = [1, 2].into_iter().find_map(failed).unwrap();
-    let skip = engines.operate_in(SECOND, host, OperationKind::SkipCommand(command));
+    let skip = engines.ask_in(SECOND, host, Ask::SkipCommand(command));
     engines.wait(skip).unwrap();
     [1, 2].into_iter().for_each(|host| engines.stop(host));
     (1..=3).for_each(|host| start(&mut engines, host));

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use bytes::BytesMut;
-use raftcore_host::engine::{Engine, Environment, Job, Operation, OperationKind, Request};
+use raftcore_host::engine::{Ask, Engine, Environment, Job, Request};
 use raftcore_host::{Answer, ErrorKind, Event, FirstStart, Metrics};
 use raftcore_log::Folder;
 
@@ -14,7 +14,7 @@ use crate::support::{Cluster, List};
 #[derive(Default)]
 struct Alone {
     now: Duration,
-    operations: Vec<Operation>,
+    requests: Vec<Request>,
     answers: Vec<(u64, Answer)>,
     is_resting: bool,
 }
@@ -34,10 +34,8 @@ impl Environment for Alone {
 
     fn close(&mut self, _: u64) {}
 
-    fn take_requests(&mut self, _: &mut Vec<Request>) {}
-
-    fn take_operations(&mut self, operations: &mut Vec<Operation>) {
-        operations.append(&mut self.operations);
+    fn take_requests(&mut self, requests: &mut Vec<Request>) {
+        requests.append(&mut self.requests);
     }
 
     fn answer(&mut self, answers: &mut Vec<(u64, Answer)>) {
@@ -62,12 +60,12 @@ fn waiting_for_a_new_command_in_an_idle_group_times_out_on_time_without_a_busy_l
     options.first_start = FirstStart::Found;
     let folder = Folder::open(cluster.path(1), &options.log).unwrap();
     let mut engine = Engine::new(&options, folder, &cluster.addresses[&1], 1).unwrap();
-    let open = OperationKind::Open { machine: Box::new(List::default()), members: None };
+    let what = Ask::open(Box::new(List::default()));
+    let open = Request { group: 1, call: 0, deadline: Duration::MAX, what };
     // Choose a deadline that falls between two ticks.
     let deadline = Duration::from_millis(3001);
-    let watch = Operation::new(1, 1, deadline, OperationKind::WaitForNewer(0));
-    let operations = vec![Operation::new(1, 0, Duration::MAX, open), watch];
-    let mut alone = Alone { operations, ..Alone::default() };
+    let watch = Request { group: 1, call: 1, deadline, what: Ask::WaitForNewer(0) };
+    let mut alone = Alone { requests: vec![open, watch], ..Alone::default() };
     // The deadline is 100 ticks away. Each iteration advances virtual time only to the wake-up time
     // that the engine requests. If the engine kept requesting an immediate wake-up, the loop would
     // end before the deadline and the test would fail.

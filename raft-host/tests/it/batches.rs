@@ -3,7 +3,7 @@
 use std::io::{self, Read, Write};
 use std::sync::{Arc, Mutex};
 
-use raftcore_host::engine::{Ask, CommandKind, OperationKind, Request};
+use raftcore_host::engine::{Ask, CommandKind, Request};
 use raftcore_host::{ApplyError, At, ErrorKind, StateMachine, repair};
 use raftcore_log::Folder;
 
@@ -48,7 +48,7 @@ fn busy_host() -> (Engines, Batches) {
     let (mut engines, batches) = (Engines::founded(1), Batches::default());
     engines.stop(1);
     engines.start_without_groups(1);
-    engines.ask(1, Ask::Open(Box::new(Recorder(Arc::clone(&batches)))));
+    engines.ask(1, Ask::open(Box::new(Recorder(Arc::clone(&batches)))));
     engines.run(CALL_TIMEOUT);
     engines.hang(1, true);
     engines.propose(1, "a");
@@ -70,7 +70,7 @@ fn append(engines: &mut Engines, letters: &str) -> Call {
 fn consecutive_plain_commands_of_waiting_entries_are_applied_in_one_call() {
     let (mut engines, batches) = busy_host();
     let mut calls = vec![append(&mut engines, "bc"), append(&mut engines, "d")];
-    calls.push(engines.operate(1, OperationKind::ProposeOnce { id: vec![1], command: "e".into() }));
+    calls.push(engines.ask(1, Ask::ProposeOnce { id: [1].into(), command: (*b"e").into() }));
     calls.extend([append(&mut engines, "f"), append(&mut engines, "gh")]);
     engines.hang(1, false);
     let results: Vec<u8> = calls.into_iter().flat_map(|call| engines.wait(call).unwrap()).collect();

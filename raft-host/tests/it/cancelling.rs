@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, mpsc};
 
-use raftcore_host::engine::{Ask, OperationKind};
+use raftcore_host::engine::Ask;
 use raftcore_host::{ErrorKind, Group};
 
 use crate::engines::{Engines, TICK};
@@ -50,15 +50,15 @@ fn cancelled_reads_and_waits_fail_at_the_next_tick_and_other_calls_continue() {
     [2, 3].into_iter().for_each(|host| engines.hold(1, host, true));
     let term = engines.status(1).term;
     let ending = [
-        engines.ask(1, Ask::Read(Vec::new())),
-        engines.operate(1, OperationKind::WaitForNewer(9)),
-        engines.operate(1, OperationKind::WatchLeadership(term)),
-        engines.operate(1, OperationKind::WaitUntilVoter(4)),
-        engines.operate(1, OperationKind::WaitUntilSafeToStop),
+        engines.ask(1, Ask::read(Vec::new())),
+        engines.ask(1, Ask::WaitForNewer(9)),
+        engines.ask(1, Ask::WatchLeadership(term)),
+        engines.ask(1, Ask::WaitUntilVoter(4)),
+        engines.ask(1, Ask::WaitUntilSafeToStop),
     ];
     let lasting = [engines.propose(1, "x"), engines.ask(1, Ask::Transfer(2))];
     for (host, call) in ending.into_iter().chain(lasting) {
-        engines.operate(host, OperationKind::Cancel(call));
+        engines.ask(host, Ask::Cancel(call));
     }
     engines.run(TICK);
     for call in ending {

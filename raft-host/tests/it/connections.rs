@@ -4,7 +4,7 @@ use std::io::{Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::time::{Duration, Instant};
 
-use raftcore_host::engine::{Ask, CommandKind, Operation, OperationKind, add_member};
+use raftcore_host::engine::{Ask, CommandKind, Request, add_member};
 use raftcore_host::{Event, FirstStart};
 use raftcore_log::SimDisk;
 
@@ -149,7 +149,7 @@ fn a_raw_raft_proposal_from_a_peer_does_not_reach_the_log() {
 
 #[test]
 fn calls_that_wait_for_a_slow_peer_take_limited_memory() {
-    let asks: [fn(Vec<u8>) -> Ask; 2] = [|data| Ask::Propose(CommandKind::Plain, data), Ask::Read];
+    let asks: [fn(Vec<u8>) -> Ask; 2] = [|data| Ask::Propose(CommandKind::Plain, data), Ask::read];
     for (place, ask) in [0, 1].into_iter().flat_map(|place| asks.map(|ask| (place, ask))) {
         let [mut pair, ..] = pairs();
         run(&mut pair, 30);
@@ -265,10 +265,10 @@ fn initial_members_join_an_existing_group_whose_leader_they_have_never_dialed() 
     engines.start(1);
     // Create group 2 on host 1 alone, as if host 1 had restored it from a backup.
     let machine = || Probe::boxed(&Controls::durable());
-    let members = Some([(1, "host-1:1".to_owned())].into());
-    let open = OperationKind::Open { machine: machine(), members };
-    let open = Operation::new(2, 0, Duration::MAX, open);
-    engines.sides.get_mut(&1).unwrap().outside.operations.push(open);
+    let members = Some(Box::new([(1, "host-1:1".to_owned())].into()));
+    let what = Ask::Open { machine: machine(), members };
+    let open = Request { group: 2, call: 0, deadline: Duration::MAX, what };
+    engines.sides.get_mut(&1).unwrap().outside.requests.push(open);
     engines.run(5 * ELECTION_TIMEOUT);
     for host in [2, 3] {
         let command = add_member(host, &format!("host-{host}:1"));
@@ -279,7 +279,7 @@ fn initial_members_join_an_existing_group_whose_leader_they_have_never_dialed() 
     // learn that it exists. So delay host 1's messages, which invite them to join, until both have
     // started.
     [2, 3].into_iter().for_each(|host| engines.hold(1, host, true));
-    [2, 3].into_iter().for_each(|host| _ = engines.ask_in(2, host, Ask::Open(machine())));
+    [2, 3].into_iter().for_each(|host| _ = engines.ask_in(2, host, Ask::open(machine())));
     engines.run(2 * TICK);
     [2, 3].into_iter().for_each(|host| engines.hold(1, host, false));
     let is_ready = |side: &Side| side.outside.metrics.groups[1].is_ready;

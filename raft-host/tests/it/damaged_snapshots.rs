@@ -4,7 +4,7 @@
 use std::io::{self, Write};
 use std::time::Duration;
 
-use raftcore_host::engine::OperationKind;
+use raftcore_host::engine::Ask;
 use raftcore_host::{Event, Options, check_backup};
 use raftcore_log::Disk;
 
@@ -15,7 +15,7 @@ use crate::support::Cluster;
 const WARNING: &str = "the snapshot cannot be read, and is made again";
 
 fn snapshot(engines: &mut Engines, host: u64) {
-    let call = engines.operate(host, OperationKind::Snapshot);
+    let call = engines.ask(host, Ask::Snapshot);
     assert_eq!(engines.wait(call), Ok(1u64.to_le_bytes().to_vec()));
 }
 
@@ -60,7 +60,7 @@ fn repeated_snapshot_calls_rewrite_a_damaged_snapshot_only_once() {
 #[test]
 fn verify_call_on_one_member_makes_another_replace_its_damaged_snapshot() {
     let mut engines = with_damage_on(2);
-    let call = engines.operate(1, OperationKind::Verify);
+    let call = engines.ask(1, Ask::Verify);
     engines.wait(call).unwrap();
     engines.run(ELECTION_TIMEOUT);
     assert!(engines.warnings(2).contains(WARNING) && is_intact(&engines, 2));
@@ -70,10 +70,10 @@ fn verify_call_on_one_member_makes_another_replace_its_damaged_snapshot() {
 fn verify_twice_after_damage(change: fn(&mut Options)) -> [bool; 2] {
     let mut engines = Engines::founded_with(1, 1, change);
     (0..3).for_each(|_| engines.write(1, &"a".repeat(2 << 20)));
-    let call = engines.operate(1, OperationKind::Snapshot);
+    let call = engines.ask(1, Ask::Snapshot);
     engines.wait(call).unwrap();
     let finds_damage = |engines: &mut Engines| {
-        let call = engines.operate(1, OperationKind::Verify);
+        let call = engines.ask(1, Ask::Verify);
         engines.wait(call).unwrap();
         engines.run(ELECTION_TIMEOUT);
         engines.warnings(1).contains(WARNING)

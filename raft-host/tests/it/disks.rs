@@ -73,7 +73,7 @@ fn open(disk: &SimDisk, world: &mut Alone) -> Engine {
     let folder = Folder::open_on(Arc::new(disk.clone()), &options.log).unwrap();
     let mut engine = Engine::new(&options, folder, "here", 1).unwrap();
     for group in [1, 2] {
-        let opened = world.ask(&mut engine, group, Ask::Open(Box::new(List::default())));
+        let opened = world.ask(&mut engine, group, Ask::open(Box::new(List::default())));
         assert_eq!(opened, Some(Ok(Vec::new())));
         assert_eq!(world.ask(&mut engine, group, command()), Some(Ok(b"0".to_vec())));
     }
@@ -122,7 +122,7 @@ fn a_full_disk_refuses_commands_until_there_is_space() {
     disk.set_capacity(None);
     // The engine must run to notice that the disk has space again. Until then, it could refuse the
     // command below. So issue a read, which makes the engine run.
-    world.ask(&mut engine, 1, Ask::Read(Vec::new())).unwrap().unwrap();
+    world.ask(&mut engine, 1, Ask::read(Vec::new())).unwrap().unwrap();
     let answer = world.ask(&mut engine, 1, command());
     assert!(matches!(answer, Some(Ok(_))), "{answer:?} after {:#?}", world.events);
     assert_eq!(engine.stopped(), None);

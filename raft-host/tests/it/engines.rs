@@ -7,7 +7,7 @@ use std::mem::{replace, take};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, CommandKind, Operation, OperationKind, Request, add_member};
+use raftcore_host::engine::{Ask, CommandKind, Request, add_member};
 use raftcore_host::{Answer, Event, FirstStart, Options, Status};
 use raftcore_log::{PowerLoss, SimDisk};
 
@@ -117,7 +117,7 @@ impl Engines {
         let first = Arc::clone(self.controls.entry(host).or_insert_with(Controls::durable));
         for group in 1..=self.groups {
             let controls = if group == 1 { Arc::clone(&first) } else { Controls::durable() };
-            self.ask_in(group, host, Ask::Open(Probe::boxed(&controls)));
+            self.ask_in(group, host, Ask::open(Probe::boxed(&controls)));
         }
     }
 
@@ -320,17 +320,6 @@ impl Engines {
         self.begin_call(host)
     }
 
-    /// Starts an operation of this kind in group 1 on `host`, without waiting for the result.
-    pub(crate) fn operate(&mut self, host: u64, kind: OperationKind) -> Call {
-        self.operate_in(1, host, kind)
-    }
-
-    pub(crate) fn operate_in(&mut self, group: u64, host: u64, kind: OperationKind) -> Call {
-        let operation = Operation::new(group, self.calls + 1, self.now + CALL_TIMEOUT, kind);
-        self.side(host).outside.operations.push(operation);
-        self.begin_call(host)
-    }
-
     pub(crate) fn propose(&mut self, host: u64, command: &str) -> Call {
         self.ask(host, Ask::Propose(CommandKind::Plain, command.into()))
     }
@@ -349,7 +338,7 @@ impl Engines {
 
     /// Returns the commands that group 1 has applied, using a linearizable read on `host`.
     pub(crate) fn commands(&mut self, host: u64) -> String {
-        let read = self.ask(host, Ask::Read(Vec::new()));
+        let read = self.ask(host, Ask::read(Vec::new()));
         String::from_utf8(self.wait(read).unwrap()).unwrap()
     }
 

@@ -67,7 +67,7 @@ fn call_in_a_loop(hosts: &[u64], callers: usize, millis: u64) -> (usize, Duratio
     let mut engines = distant_group();
     (1..=3).for_each(|host| engines.set_apply_time(host, Duration::from_millis(millis)));
     let mut calls = vec![Vec::new(); hosts.len()];
-    let mut read = engines.ask(2, Ask::Read(Vec::new()));
+    let mut read = engines.ask(2, Ask::read(Vec::new()));
     let (mut asked, mut read_time) = (engines.now, Duration::ZERO);
     for round in 0..300 {
         for (host, calls) in hosts.iter().zip(&mut calls) {
@@ -80,7 +80,7 @@ fn call_in_a_loop(hosts: &[u64], callers: usize, millis: u64) -> (usize, Duratio
         }
         if let Some(answer) = engines.answer(read) {
             assert!(answer.is_ok(), "{answer:?}");
-            (read, asked) = (engines.ask(2, Ask::Read(Vec::new())), engines.now);
+            (read, asked) = (engines.ask(2, Ask::read(Vec::new())), engines.now);
         }
     }
     (outcomes(&engines, &calls.concat())[0], read_time)

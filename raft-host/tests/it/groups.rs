@@ -240,7 +240,7 @@ fn leaders_spread_evenly_over_the_hosts_that_are_up() {
 #[test]
 fn closing_a_host_first_hands_over_the_leadership_of_all_its_groups() {
     let mut engines = Engines::founded_with(3, 8, |_| {});
-    let close = engines.ask_in(0, 1, Ask::Close);
+    let close = engines.ask_in(0, 1, Ask::CloseHost);
     engines.wait(close).unwrap();
     let groups = &engines.sides[&1].outside.metrics.groups;
     let moved = groups.iter().filter(|status| matches!(status.leader, Some(2 | 3)));

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use raftcore_host::Health::{Behind, DiskFull, Down, Healthy, NotRunning};
-use raftcore_host::engine::{Ask, CommandKind, OperationKind};
+use raftcore_host::engine::{Ask, CommandKind};
 use raftcore_host::{ErrorKind, Health};
 
 use crate::engines::{Engines, TICK};
@@ -104,7 +104,7 @@ fn a_hand_over_waits_for_a_voter_that_reaches_a_majority() {
     let mut engines = with_host_2_cut_off();
     // The group has rested, and host 2 is the first to respond again.
     [3, 4, 5].into_iter().for_each(|host| engines.hold(host, 1, true));
-    engines.operate(1, OperationKind::HandOver);
+    engines.ask(1, Ask::HandOver);
     engines.run(2 * TICK);
     [3, 4, 5].into_iter().for_each(|host| engines.hold(host, 1, false));
     engines.run(2 * TICK);
@@ -118,7 +118,7 @@ fn a_voter_that_is_behind_wins_a_hand_over_against_one_that_reaches_no_majority(
     engines.write(1, "x");
     engines.run(2 * ELECTION_TIMEOUT);
     assert_eq!(health(&engines, 1), [Healthy, Healthy, Behind, Behind, Behind]);
-    engines.operate(1, OperationKind::HandOver);
+    engines.ask(1, Ask::HandOver);
     engines.run(3 * TICK);
     assert!(matches!(engines.status(1).leader, Some(3..=5)), "{:?}", engines.status(1));
 }
@@ -177,7 +177,7 @@ fn leadership_is_never_handed_over_to_a_member_with_an_apply_backlog() {
         // Make each new leader hand over immediately, before it has received health reports from
         // the other members. It still must not choose the slow member.
         for _ in 0..4 {
-            let call = engines.operate(leader, OperationKind::HandOver);
+            let call = engines.ask(leader, Ask::HandOver);
             engines.wait(call).unwrap();
             leader = engines.status(leader).leader.unwrap();
             assert_ne!(leader, slow);
@@ -248,7 +248,7 @@ fn removing_a_healthy_voter_is_rejected_if_too_few_healthy_voters_would_remain()
 fn stopping_is_not_safe_while_another_voter_has_a_full_disk() {
     let mut engines = Engines::founded(3);
     fill_disks(&mut engines, &[3]);
-    let call = engines.operate(2, OperationKind::WaitUntilSafeToStop);
+    let call = engines.ask(2, Ask::WaitUntilSafeToStop);
     assert_eq!(kind(engines.wait(call)), ErrorKind::NotAccepted);
 }
 
@@ -256,7 +256,7 @@ fn stopping_is_not_safe_while_another_voter_has_a_full_disk() {
 fn a_host_that_is_cut_off_cannot_confirm_a_safe_stop_and_names_the_silent_hosts() {
     let mut engines = Engines::founded(3);
     [1, 2].into_iter().for_each(|host| engines.part([host, 3]));
-    let call = engines.operate(3, OperationKind::WaitUntilSafeToStop);
+    let call = engines.ask(3, Ask::WaitUntilSafeToStop);
     let error = engines.wait(call).unwrap_err();
     assert_eq!((error.kind, &error.silent[..]), (ErrorKind::NotAccepted, &[1, 2][..]));
     let text = error.to_string();
@@ -329,7 +329,7 @@ fn new_leader_rejects_a_removal_that_would_leave_no_quorum_of_ready_voters() {
     engines.hang(3, true);
     engines.write(1, "a");
     engines.run(2 * ELECTION_TIMEOUT);
-    let call = engines.operate(1, OperationKind::HandOver);
+    let call = engines.ask(1, Ask::HandOver);
     engines.wait(call).unwrap();
     let call = engines.ask(2, Ask::Propose(CommandKind::RemoveMember, 1u64.to_le_bytes().into()));
     assert_eq!(kind(engines.wait(call)), ErrorKind::Rejected);

@@ -6,7 +6,7 @@ use std::sync::mpsc;
 use std::task::{Context, Waker};
 use std::thread;
 
-use raftcore_host::engine::{Ask, OperationKind};
+use raftcore_host::engine::Ask;
 use raftcore_host::{ErrorKind, Group, Leadership};
 
 use crate::engines::{Engines, TICK};
@@ -19,7 +19,7 @@ fn a_new_leader_reports_its_leadership_only_after_applying_its_log() {
     let mut engines = Engines::founded(2);
     engines.hang(2, true);
     engines.write(1, "x");
-    let watch = engines.operate(2, OperationKind::WatchLeadership(0));
+    let watch = engines.ask(2, Ask::WatchLeadership(0));
     engines.ask(2, Ask::Transfer(2));
     engines.run(ELECTION_TIMEOUT);
     assert_eq!((engines.status(2).leader, engines.answer(watch)), (Some(2), None));
@@ -86,8 +86,8 @@ fn a_panic_in_a_leader_only_task_causes_a_warning_and_a_leadership_transfer() {
 /// the leader of that term.
 fn fail_task(engines: &mut Engines, leader: u64) -> u64 {
     let term = engines.status(leader).term;
-    let watch = engines.operate(leader, OperationKind::WatchLeadership(term));
-    engines.operate(leader, OperationKind::Resign { term, has_failed: true });
+    let watch = engines.ask(leader, Ask::WatchLeadership(term));
+    engines.ask(leader, Ask::Resign { term, has_failed: true });
     assert_eq!(engines.answer(watch), Some(&Ok(vec![0; 8])));
     engines.run_until(|it| it.status(leader).term > term && it.status(leader).leader.is_some());
     engines.run(2 * TICK);
@@ -123,7 +123,7 @@ fn a_failing_leader_task_also_goes_round_the_voters_that_are_not_preferred() {
 fn a_failing_leader_task_skips_a_voter_that_reaches_no_majority() {
     let mut engines = with_host_2_cut_off();
     let term = engines.status(1).term;
-    engines.operate(1, OperationKind::Resign { term, has_failed: true });
+    engines.ask(1, Ask::Resign { term, has_failed: true });
     engines.run(5 * TICK);
     assert_eq!((engines.status(1).leader, engines.status(1).term), (Some(3), term + 1));
 }
@@ -133,8 +133,8 @@ fn the_only_voter_begins_a_new_term_after_its_leader_task_fails() {
     let mut engines = Engines::founded(1);
     assert_eq!(fail_task(&mut engines, 1), 1);
     let term = engines.status(1).term;
-    engines.operate(1, OperationKind::Resign { term, has_failed: true });
-    let watch = engines.operate(1, OperationKind::WatchLeadership(0));
+    engines.ask(1, Ask::Resign { term, has_failed: true });
+    let watch = engines.ask(1, Ask::WatchLeadership(0));
     engines.write(1, "the group works during the pause");
     assert_eq!(engines.answer(watch), None);
     assert_eq!(engines.wait(watch), Ok((term + 1).to_le_bytes().to_vec()));
@@ -149,7 +149,7 @@ fn a_sole_voter_can_start_a_new_term_while_its_unapplied_entries_are_only_on_dis
         engines.propose(1, &"x".repeat(20_000));
         engines.run(TICK);
     }
-    engines.operate(1, OperationKind::Resign { term, has_failed: true });
+    engines.ask(1, Ask::Resign { term, has_failed: true });
     engines.run(3 * TICK);
     engines.hang(1, false);
     engines.write(1, "the group goes on");
@@ -170,7 +170,7 @@ fn leadership_is_not_transferred_to_an_unhealthy_voter_when_a_leader_only_task_f
 fn the_failure_of_an_earlier_terms_leader_only_task_does_not_end_the_current_term() {
     let mut engines = Engines::founded(3);
     let term = engines.status(1).term;
-    engines.operate(1, OperationKind::Resign { term: term - 1, has_failed: true });
+    engines.ask(1, Ask::Resign { term: term - 1, has_failed: true });
     engines.run(5 * ELECTION_TIMEOUT);
     assert_eq!((engines.status(1).leader, engines.status(1).term), (Some(1), term));
 }

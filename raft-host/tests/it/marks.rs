@@ -4,24 +4,24 @@
 use std::time::Duration;
 
 use raftcore_host::Event;
-use raftcore_host::engine::{Ask, CommandKind, OperationKind, Reader};
+use raftcore_host::engine::{Ask, CommandKind, Reader};
 
 use crate::engines::{Engines, TICK};
 use crate::pair::ELECTION_TIMEOUT;
 use crate::probe::{Controls, Probe};
 use crate::syncs::{SYNC, local_read, outside, time_to_succeed, with_slow_disks, write_until};
 
-fn read_after_persist() -> OperationKind {
-    OperationKind::Read { reader: Reader::AfterPersist(Box::new(|| {})), min_index: Some(0) }
+fn read_after_persist() -> Ask {
+    Ask::Read { reader: Reader::AfterPersist(Box::new(|| {})), min_index: Some(0) }
 }
 
 /// Each way to make a mark due on a host.
 const REQUESTS: [fn(&mut Engines, u64); 5] = [
     |engines, host| _ = engines.propose(host, "persist"),
-    |engines, host| _ = engines.operate(host, OperationKind::Snapshot),
-    |engines, host| _ = engines.operate(host, OperationKind::Verify),
-    |engines, host| _ = engines.operate(host, read_after_persist()),
-    |engines, host| _ = engines.operate(host, OperationKind::Close { deletes: false }),
+    |engines, host| _ = engines.ask(host, Ask::Snapshot),
+    |engines, host| _ = engines.ask(host, Ask::Verify),
+    |engines, host| _ = engines.ask(host, read_after_persist()),
+    |engines, host| _ = engines.ask(host, Ask::CloseGroup { deletes: false }),
 ];
 
 #[test]
@@ -45,7 +45,7 @@ fn a_mark_waits_for_the_sync_while_reads_and_other_groups_go_on() {
         engines.write(2, "b");
         request(&mut engines, 2);
         let calls = [
-            engines.operate(2, local_read()),
+            engines.ask(2, local_read()),
             engines.ask_in(2, 2, Ask::Propose(CommandKind::Plain, b"x".into())),
         ];
         assert!(calls.iter().all(|call| matches!(engines.answer(*call), Some(Ok(_)))));
@@ -99,14 +99,14 @@ fn old_membership_changes_are_replayed_while_syncs_fail() {
     let mut engines = Engines::founded_with(1, 2, |_| {});
     let write = engines.ask_in(2, 1, Ask::Propose(CommandKind::Plain, b"x".into()));
     engines.wait(write).unwrap();
-    let close = engines.operate_in(2, 1, OperationKind::Close { deletes: false });
+    let close = engines.ask_in(2, 1, Ask::CloseGroup { deletes: false });
     engines.wait(close).unwrap();
     engines.fill_disk(1, true);
     engines.propose(1, &format!("forget:{}", "x".repeat(900_000)));
     engines.run(ELECTION_TIMEOUT);
-    engines.ask_in(2, 1, Ask::Open(Probe::boxed(&Controls::durable())));
+    engines.ask_in(2, 1, Ask::open(Probe::boxed(&Controls::durable())));
     engines.run(3 * ELECTION_TIMEOUT);
-    let read = engines.operate_in(2, 1, local_read());
+    let read = engines.ask_in(2, 1, local_read());
     assert_eq!(engines.wait(read), Ok(b"x".into()));
 }
 

@@ -3,7 +3,7 @@
 
 use std::sync::atomic::Ordering;
 
-use raftcore_host::engine::{Ask, OperationKind};
+use raftcore_host::engine::Ask;
 
 use crate::engines::{CALL_TIMEOUT, Call, Engines, TICK};
 use crate::pair::ELECTION_TIMEOUT;
@@ -81,11 +81,11 @@ fn a_call_that_begins_around_the_start_of_a_member_finds_nobody_silent() {
             let mut engines = Engines::founded(3);
             engines.stop(3);
             engines.write(1, "x");
-            let early = is_call_first.then(|| engines.operate(caller, OperationKind::Verify));
+            let early = is_call_first.then(|| engines.ask(caller, Ask::Verify));
             engines.run(TICK * ticks * u32::from(is_call_first));
             engines.start(3);
             engines.run(TICK * ticks * u32::from(!is_call_first));
-            let call = early.unwrap_or_else(|| engines.operate(caller, OperationKind::Verify));
+            let call = early.unwrap_or_else(|| engines.ask(caller, Ask::Verify));
             let case = (caller, ticks, is_call_first);
             assert_eq!(result(&mut engines, call), (1, vec![], vec![]), "{case:?}");
         }
@@ -98,7 +98,7 @@ fn a_call_across_an_election_finds_nobody_silent() {
         let mut engines = Engines::founded(3);
         engines.write(1, "x");
         engines.hold(1, 3, true);
-        let call = engines.operate(caller, OperationKind::Verify);
+        let call = engines.ask(caller, Ask::Verify);
         engines.run(TICK);
         let transfer = engines.ask(1, Ask::Transfer(2));
         engines.wait(transfer).unwrap();

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftcore_host::engine::OperationKind;
+use raftcore_host::engine::Ask;
 use raftcore_host::{ErrorKind, Host};
 
 use crate::engines::{Engines, TICK};
@@ -151,7 +151,7 @@ fn leadership_is_handed_over_to_a_live_member() {
     for (dead, live) in [(2, 3), (3, 2)] {
         let mut engines = Engines::founded(3);
         engines.stop(dead);
-        let call = engines.operate(1, OperationKind::HandOver);
+        let call = engines.ask(1, Ask::HandOver);
         engines.run(2 * TICK);
         assert_eq!(engines.answer(call), Some(&Ok(Vec::new())));
         assert_eq!(engines.status(1).leader, Some(live));

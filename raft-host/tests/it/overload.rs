@@ -39,7 +39,7 @@ fn excess_commands_in_an_overload_are_refused_before_their_timeout_and_reads_con
             calls.extend(engines.propose_many(caller, "x", 100));
             engines.run(TICK);
         }
-        let read = engines.ask(3, Ask::Read(Vec::new()));
+        let read = engines.ask(3, Ask::read(Vec::new()));
         assert!(engines.run_until(|engines| engines.answer(read).is_some()) <= ELECTION_TIMEOUT);
 
         engines.run(CALL_TIMEOUT * 3 / 4 + ELECTION_TIMEOUT / 2);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::BytesMut;
-use raftcore_host::engine::{Ask, Done, Engine, Environment, Job, Operation, Request, SyncJob};
+use raftcore_host::engine::{Ask, Done, Engine, Environment, Job, Request, SyncJob};
 use raftcore_host::testing::parts::is_slow_sync;
 use raftcore_host::{Answer, Event, Metrics, Options, StateMachine};
 use raftcore_log::{Folder, SimDisk};
@@ -35,7 +35,6 @@ pub(crate) struct Outside {
     /// The connection number and the target host id of each connection that the engine has dialed.
     pub(crate) dials: Vec<(u64, u64)>,
     pub(crate) requests: Vec<Request>,
-    pub(crate) operations: Vec<Operation>,
     pub(crate) answers: BTreeMap<u64, Answer>,
     /// By call: the request that its caller makes as soon as that call is answered.
     pub(crate) follow_ups: BTreeMap<u64, Request>,
@@ -78,9 +77,6 @@ impl Environment for Outside {
     }
     fn take_requests(&mut self, requests: &mut Vec<Request>) {
         requests.append(&mut self.requests);
-    }
-    fn take_operations(&mut self, operations: &mut Vec<Operation>) {
-        operations.append(&mut self.operations);
     }
     fn answer(&mut self, answers: &mut Vec<(u64, Answer)>) {
         self.requests.extend(answers.iter().filter_map(|(call, _)| self.follow_ups.remove(call)));
@@ -139,7 +135,7 @@ impl Side {
         options.max_waiting_bytes = 10_000;
         (options.log.segment_bytes, options.log.reserve_bytes) = (32 << 10, 32 << 10);
         let mut side = Self::open(&options, &SimDisk::new(id), id);
-        side.ask(1, Ask::Open(Box::new(M::default())));
+        side.ask(1, Ask::open(Box::new(M::default())));
         side.engine.on_connected(DIALED);
         assert_eq!(side.engine.on_accepted(), ACCEPTED);
         side.receive(ACCEPTED, &[]);
@@ -155,7 +151,7 @@ impl Side {
     /// Returns the 16 bytes that address a frame to this group: the group's id, followed by its
     /// `GroupIdentity`. The group must have a leader.
     pub(crate) fn group_and_identity(&mut self) -> Vec<u8> {
-        self.ask(0, Ask::Read(Vec::new()));
+        self.ask(0, Ask::read(Vec::new()));
         let request = self.outside.sent.values().find(|sent| sent.get(HEADER) == Some(&RAFT));
         request.expect("a read should send a Raft message to the other host")[HEADER + 1..][..16]
             .to_vec()

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, OperationKind};
+use raftcore_host::engine::{Ask, CommandKind, add_member};
 use raftcore_host::{Options, Status};
 
 use crate::engines::{Engines, TICK};
@@ -101,8 +101,7 @@ fn a_group_goes_back_to_a_host_that_opens_it_late() {
 fn ids_of_no_voter_are_ignored() {
     let mut engines = Engines::founded_with(3, 1, |options| options.preferred_leaders = vec![9, 4]);
     engines.start(4);
-    let call =
-        engines.operate(1, OperationKind::AddLearner { host: 4, address: "host-4:1".into() });
+    let call = engines.ask(1, Ask::Propose(CommandKind::AddLearner, add_member(4, "host-4:1")));
     engines.wait(call).unwrap();
     engines.run(5 * ELECTION_TIMEOUT);
     assert_eq!(engines.status(4).leader, Some(1));
@@ -268,7 +267,7 @@ fn a_preferred_voter_gets_all_groups_of_a_closing_host() {
     // The groups have rested for long, and the other voter is the first to respond again.
     engines.run(2 * ELECTION_TIMEOUT);
     engines.hold(2, 1, true);
-    let close = engines.ask(1, Ask::Close);
+    let close = engines.ask(1, Ask::CloseHost);
     engines.run(2 * TICK);
     engines.hold(2, 1, false);
     engines.wait(close).unwrap();
@@ -282,7 +281,7 @@ fn a_healthy_voter_wins_a_hand_over_against_a_preferred_one_that_is_behind() {
     engines.hang(2, true);
     engines.write(1, "x");
     engines.run(2 * ELECTION_TIMEOUT);
-    let call = engines.operate(1, OperationKind::HandOver);
+    let call = engines.ask(1, Ask::HandOver);
     engines.wait(call).unwrap();
     assert_eq!(engines.status(1).leader, Some(3));
 }
@@ -303,7 +302,7 @@ fn a_hand_over_does_not_wait_for_a_preferred_voter_that_receives_a_snapshot() {
     engines.hang(3, true);
     engines.write(1, "x");
     engines.run(3 * ELECTION_TIMEOUT);
-    let call = engines.operate(1, OperationKind::HandOver);
+    let call = engines.ask(1, Ask::HandOver);
     engines.wait(call).unwrap();
     assert_eq!(engines.status(1).leader, Some(3));
 }
@@ -314,7 +313,7 @@ fn a_hand_over_does_not_wait_for_a_preferred_voter_that_reaches_no_majority() {
     [3, 4, 5].into_iter().for_each(|host| engines.part([2, host]));
     engines.run(3 * ELECTION_TIMEOUT);
     engines.hold(2, 1, true);
-    engines.operate(1, OperationKind::HandOver);
+    engines.ask(1, Ask::HandOver);
     engines.run(3 * TICK);
     assert!(matches!(engines.status(1).leader, Some(3..=5)));
 }

@@ -4,7 +4,7 @@
 use std::io::{self, Read, Write};
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, OperationKind};
+use raftcore_host::engine::Ask;
 use raftcore_host::{ApplyError, At, StateMachine};
 
 use crate::engines::{Engines, TICK};
@@ -145,7 +145,7 @@ fn a_call_on_a_follower_does_not_delay_the_election_after_the_leader_went_silent
         engines.run(ELECTION_TIMEOUT * 6 / 10);
         if calls {
             engines.propose(2, "a");
-            engines.ask(3, Ask::Read(Vec::new()));
+            engines.ask(3, Ask::read(Vec::new()));
         }
         engines.run_until(|engines| matches!(engines.status(2).leader, Some(2 | 3)))
     });
@@ -166,7 +166,7 @@ fn a_quick_restart_of_the_leader_causes_a_new_election() {
 /// Stops these hosts, and asserts that the leader, host 1, steps down. The leader notices the
 /// stopped hosts at its next tick, and checks its quorum once per election timeout.
 fn assert_steps_down_without(engines: &mut Engines, hosts: &[u64]) {
-    let watch = engines.operate(1, OperationKind::WatchLeadership(engines.status(1).term));
+    let watch = engines.ask(1, Ask::WatchLeadership(engines.status(1).term));
     engines.run(ELECTION_TIMEOUT);
     assert!(engines.rests() && engines.answer(watch).is_none());
     hosts.iter().for_each(|&host| engines.stop(host));
@@ -202,7 +202,7 @@ fn ten_election_timeouts_after_a_majority_went_silent_no_member_shows_a_leader()
 #[test]
 fn a_host_that_closed_the_group_does_not_count_towards_an_idle_leaders_quorum() {
     let mut engines = Engines::founded(3);
-    let close = engines.operate(3, OperationKind::Close { deletes: false });
+    let close = engines.ask(3, Ask::CloseGroup { deletes: false });
     engines.wait(close).unwrap();
     engines.run(3 * ELECTION_TIMEOUT);
     assert_steps_down_without(&mut engines, &[2]);

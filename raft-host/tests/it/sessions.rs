@@ -59,7 +59,7 @@ fn an_expired_session_applies_nothing_and_tells_the_caller_to_stop_retrying() {
         side.ask(2, Ask::Propose(CommandKind::InSession, session_command(7, 1, 1, b"a")));
     }
     run(&mut pair, 10);
-    pair[0].ask(3, Ask::Read(Vec::new()));
+    pair[0].ask(3, Ask::read(Vec::new()));
     run(&mut pair, 10);
     for side in &pair {
         let error = side.outside.answers[&2].clone().unwrap_err();

@@ -2,7 +2,7 @@
 
 use std::io::{self, Read, Write};
 
-use raftcore_host::engine::OperationKind;
+use raftcore_host::engine::Ask;
 use raftcore_host::{ApplyError, At, ErrorKind, StateMachine, recover_lost_quorum, repair};
 use raftcore_log::Folder;
 
@@ -252,7 +252,7 @@ fn skip_command_does_not_wait_for_a_joining_host_that_was_never_admitted() {
     engines.propose(1, "fail");
     engines.run_until(|engines| engines.status(1).failed_command == Some(1));
     engines.cut([1, 2]);
-    let skip = engines.operate(1, OperationKind::SkipCommand(1));
+    let skip = engines.ask(1, Ask::SkipCommand(1));
     let took = engines.run_until(|engines| engines.answer(skip).is_some());
     assert_eq!((engines.wait(skip), engines.status(2).member), (Ok(Vec::new()), 0));
     assert!(took < CALL_TIMEOUT / 4, "{took:?}");

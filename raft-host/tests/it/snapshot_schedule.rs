@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 
-use raftcore_host::engine::OperationKind;
+use raftcore_host::engine::Ask;
 use raftcore_host::{Event, FirstStart, Options};
 
 use crate::engines::{CALL_TIMEOUT, Engines, TICK};
@@ -130,7 +130,7 @@ fn members_that_restart_from_the_same_snapshot_begin_the_next_at_different_comma
     let mut engines = founded(&[1, 2, 3], LARGE_LIMIT);
     write(&mut engines, 1);
     for host in 1..=3 {
-        let snapshot = engines.operate(host, OperationKind::Snapshot);
+        let snapshot = engines.ask(host, Ask::Snapshot);
         engines.wait(snapshot).unwrap();
     }
     engines.stop_all();
@@ -211,7 +211,7 @@ fn members_that_join_during_a_snapshot_share_the_next() {
 fn a_member_that_joins_an_idle_group_during_a_snapshot_gets_the_next() {
     let mut engines = slow_to_save();
     engines.write(1, "a");
-    engines.operate(1, OperationKind::Snapshot);
+    engines.ask(1, Ask::Snapshot);
     engines.start(2);
     engines.add_member(1, 2);
     engines.run(10 * ELECTION_TIMEOUT);

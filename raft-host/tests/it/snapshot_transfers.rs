@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, CommandKind, OperationKind, add_member};
+use raftcore_host::engine::{Ask, CommandKind, add_member};
 
 use crate::engines::{Engines, TICK};
 use crate::pair::ELECTION_TIMEOUT;
@@ -20,7 +20,7 @@ fn with_state(hosts: u64, groups: u64) -> Engines {
     (0..STATE / MIB).for_each(|_| engines.write(1, &"x".repeat(MIB)));
     for _ in 0..2 {
         engines.write(1, "forget:");
-        let snapshot = engines.operate(1, OperationKind::Snapshot);
+        let snapshot = engines.ask(1, Ask::Snapshot);
         engines.wait(snapshot).unwrap();
     }
     engines.bytes_sent = 0;
@@ -84,12 +84,12 @@ fn a_partial_snapshot_gives_its_room_to_the_snapshot_of_another_group() {
     engines.ask_in(2, 1, Ask::Propose(CommandKind::AddMember, add_member(2, "host-2:1")));
     interrupt_join(&mut engines);
     // Group 1 sends no more, and the disk has room for no snapshot beside the one that it began.
-    engines.operate(1, OperationKind::Close { deletes: false });
+    engines.ask(1, Ask::CloseGroup { deletes: false });
     engines.parted.clear();
     let disk = &engines.disks[&2];
     disk.set_capacity(Some(disk.used() + STATE as u64 / 4));
     engines.run(5 * ELECTION_TIMEOUT);
-    let snapshot = engines.operate_in(2, 2, OperationKind::Snapshot);
+    let snapshot = engines.ask_in(2, 2, Ask::Snapshot);
     let waited = engines.run_until(|engines| engines.answer(snapshot).is_some());
     engines.wait(snapshot).unwrap();
     assert!(waited > ELECTION_TIMEOUT && waited < 6 * ELECTION_TIMEOUT, "{waited:?}");

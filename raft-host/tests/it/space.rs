@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use raftcore_host::engine::{Ask, CommandKind, Job, OperationKind, Reader};
+use raftcore_host::engine::{Ask, CommandKind, Job, Reader};
 use raftcore_host::{Answer, ErrorKind, FirstStart, Health, Options};
 use raftcore_log::{Disk, SimDisk};
 
@@ -76,7 +76,7 @@ impl Load {
     /// Fills group 1 with `STATE` bytes of rows, and stores that state in a snapshot.
     fn fill_first_group(&mut self) {
         (0..STATE / ROW).for_each(|row| drop(self.try_set(1, row).unwrap()));
-        let snapshot = self.engines.operate(1, OperationKind::Snapshot);
+        let snapshot = self.engines.ask(1, Ask::Snapshot);
         self.engines.wait(snapshot).unwrap();
     }
 
@@ -268,7 +268,7 @@ fn a_host_with_a_full_disk_deletes_a_partial_snapshot_whose_sender_is_down() {
     (0..4 * rows).for_each(|row| drop(load.try_set(1, row % rows).unwrap()));
     load.engines.start(3);
     load.engines.run(5 * ELECTION_TIMEOUT);
-    load.engines.operate(2, OperationKind::Close { deletes: false });
+    load.engines.ask(2, Ask::CloseGroup { deletes: false });
     load.engines.stop(1);
     load.engines.run(3 * ELECTION_TIMEOUT);
     let before = load.disk(3).used();
@@ -292,7 +292,7 @@ fn a_disk_of_the_documented_size_is_enough_even_with_the_log_of_a_closed_group()
             load.try_set(2, 0).unwrap();
             load.try_set(1, row % (STATE / ROW)).unwrap();
         }
-        let close = load.engines.operate(1, OperationKind::Close { deletes: false });
+        let close = load.engines.ask(1, Ask::CloseGroup { deletes: false });
         load.engines.wait(close).unwrap();
         load.disk(1).set_capacity(Some(VOLUME + 3 * logged));
         (0..10 * STATE / ROW).for_each(|row| drop(load.try_set(2, row % (STATE / ROW)).unwrap()));
@@ -304,8 +304,8 @@ fn a_disk_of_the_documented_size_is_enough_even_with_the_log_of_a_closed_group()
 fn a_closed_group_drops_the_log_that_its_snapshot_covers() {
     let mut load = Load::new(1, 2, small_files);
     (0..4 * STATE / ROW).for_each(|_| drop(load.try_set(1, 0).unwrap()));
-    for kind in [OperationKind::Snapshot, OperationKind::Close { deletes: false }] {
-        let call = load.engines.operate(1, kind);
+    for kind in [Ask::Snapshot, Ask::CloseGroup { deletes: false }] {
+        let call = load.engines.ask(1, kind);
         load.engines.wait(call).unwrap();
     }
     assert!(load.disk(1).used() > 4 * STATE);
@@ -360,7 +360,7 @@ fn a_state_that_is_too_large_for_another_snapshot_does_not_stop_other_groups() {
     // A snapshot compacts the log only up to the previous snapshot. So write one more command and
     // take a second snapshot, to drop the entries that group 1's first snapshot covers.
     load.engines.write(1, "x");
-    load.engines.operate(1, OperationKind::Snapshot);
+    load.engines.ask(1, Ask::Snapshot);
     load.write_to_second_group(FILE);
     load.disk(1).set_capacity(Some(2 * STATE - FILE));
     load.write_to_second_group(3 * STATE);
@@ -401,7 +401,7 @@ fn a_hanging_snapshot_save_does_not_keep_another_group_from_freeing_disk_space()
     load.engines.write(1, "x");
     load.engines.run(ELECTION_TIMEOUT);
     load.engines.hang(1, true);
-    load.engines.operate(1, OperationKind::Snapshot);
+    load.engines.ask(1, Ask::Snapshot);
     load.engines.run(2 * TICK);
     let _never_returns = load.take_job(1, "save");
     load.write_to_second_group(6 * STATE);
@@ -544,7 +544,7 @@ fn continuous_reads_do_not_keep_a_group_from_loading_committed_entries() {
     outside.call_time = Some(Box::new(|| TICK / 2));
     let read = |engines: &mut Engines| {
         let reader = Reader::Query(Vec::new());
-        engines.operate(1, OperationKind::Read { reader, min_index: Some(0) });
+        engines.ask(1, Ask::Read { reader, min_index: Some(0) });
         engines.run(TICK / 4);
     };
     read(&mut engines);
@@ -585,7 +585,7 @@ fn an_idle_host_deletes_its_spare_log_files() {
     (0..20 * FILE / ROW).for_each(|_| drop(load.try_set(1, 0).unwrap()));
     for _ in 0..2 {
         load.try_set(1, 0).unwrap();
-        let snapshot = load.engines.operate(1, OperationKind::Snapshot);
+        let snapshot = load.engines.ask(1, Ask::Snapshot);
         load.engines.wait(snapshot).unwrap();
     }
     assert!(load.disk(1).used() > 8 * FILE);
@@ -617,7 +617,7 @@ fn make_spare_files(load: &mut Load, host: u64) {
     (0..40 * FILE / ROW).for_each(|_| drop(load.try_set(1, 0).unwrap()));
     for _ in 0..2 {
         load.try_set(1, 0).unwrap();
-        let snapshot = load.engines.operate(host, OperationKind::Snapshot);
+        let snapshot = load.engines.ask(host, Ask::Snapshot);
         load.engines.wait(snapshot).unwrap();
     }
 }
@@ -667,7 +667,7 @@ fn a_host_deletes_spare_log_files_after_a_snapshot_fails_on_a_full_disk() {
     load.disk(1).set_capacity(Some(2 * STATE + 7 * FILE));
     load.engines.write(1, "x");
     let [first, second] = [(); 2].map(|()| {
-        let snapshot = load.engines.operate(1, OperationKind::Snapshot);
+        let snapshot = load.engines.ask(1, Ask::Snapshot);
         load.engines.wait(snapshot)
     });
     assert!(first.unwrap_err().reason.contains("the disk is full"));
@@ -721,7 +721,7 @@ fn entries_that_a_commit_needs_may_take_the_room_for_the_next_snapshot() {
     load.fill_first_group();
     for _ in 0..2 {
         load.engines.write(1, "x");
-        let snapshot = load.engines.operate(2, OperationKind::Snapshot);
+        let snapshot = load.engines.ask(2, Ask::Snapshot);
         load.engines.wait(snapshot).unwrap();
     }
     let volume = load.disk(2).used() + STATE + FILE;
@@ -744,8 +744,9 @@ fn a_full_host_writes_no_bookkeeping_and_blocks_no_group_of_other_hosts() {
 
     let pair = [1, 2].map(|host| (host, format!("host-{host}:1")));
     for host in [1, 2] {
-        let (machine, members) = (Probe::boxed(&Arc::default()), Some(pair.clone().into()));
-        load.engines.operate_in(2, host, OperationKind::Open { machine, members });
+        let (machine, members) =
+            (Probe::boxed(&Arc::default()), Some(Box::new(pair.clone().into())));
+        load.engines.ask_in(2, host, Ask::Open { machine, members });
     }
     load.try_set(2, 0).unwrap();
 }
@@ -755,7 +756,7 @@ fn a_new_group_names_a_connected_host_that_does_not_respond() {
     let mut engines = Engines::founded_with(2, 1, |it| it.first_start = FirstStart::Auto);
     let (machine, members) = (Probe::boxed(&Arc::default()), [(1, "host-1:1".to_owned())].into());
     engines.during_one_turn(2, |engines| {
-        engines.operate_in(2, 1, OperationKind::Open { machine, members: Some(members) });
+        engines.ask_in(2, 1, Ask::Open { machine, members: Some(Box::new(members)) });
         engines.run(2 * ELECTION_TIMEOUT);
         assert_eq!(engines.sides[&1].outside.metrics.groups[1].waits_for, [2]);
     });
@@ -773,7 +774,7 @@ fn the_disk_is_full_only_for_a_group_whose_snapshot_does_not_fit() {
     load.engines.write(1, "x");
     load.leave_free(STATE - 4 * FILE);
     assert_eq!((ready(&load), is_space_short(&load)), ([true, true], false));
-    let snapshot = load.engines.operate(1, OperationKind::Snapshot);
+    let snapshot = load.engines.ask(1, Ask::Snapshot);
     load.engines.wait(snapshot).unwrap_err();
     // The host keeps trying, so the state lasts while the group is idle.
     for _ in 0..3 {

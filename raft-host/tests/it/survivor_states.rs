@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use raftcore::Storage;
-use raftcore_host::engine::{Ask, CommandKind, Engine, OperationKind, add_member, stored_groups};
+use raftcore_host::engine::{Ask, CommandKind, Engine, add_member, stored_groups};
 use raftcore_host::{
     Error, RecoveryAction, RecoveryPlan, inspect_survivor_on, recover_lost_quorum_on,
     recover_survivor_on,
@@ -76,7 +76,7 @@ impl Engines {
     /// Stores a snapshot of group 1, and returns the name of its file.
     fn save(&mut self, host: u64) -> String {
         self.commands(host);
-        let call = self.operate(host, OperationKind::Snapshot);
+        let call = self.ask(host, Ask::Snapshot);
         self.wait(call).unwrap();
         let names = self.disks[&host].list().unwrap().into_iter();
         names.filter(|name| name.ends_with(".snapshot")).max().unwrap()
@@ -233,7 +233,7 @@ fn stored_groups_lists_a_group_abandoned_by_recovery_until_the_group_is_deleted(
     assert_eq!(actions(&engines.recover(1, &reports).unwrap()), [Leave, Leave]);
     assert_eq!(stored_groups(&engines.survivor(1).unwrap()), [1, 2]);
     engines.start(1);
-    let call = engines.operate(1, OperationKind::Close { deletes: true });
+    let call = engines.ask(1, Ask::CloseGroup { deletes: true });
     engines.wait(call).unwrap();
     engines.stop(1);
     assert_eq!(stored_groups(&engines.survivor(1).unwrap()), [2]);
@@ -243,7 +243,7 @@ fn stored_groups_lists_a_group_abandoned_by_recovery_until_the_group_is_deleted(
 fn recovery_leaves_out_a_half_bootstrapped_group_and_recovers_the_other_group() {
     let mut engines = Engines::founded(2);
     engines.write(1, "a");
-    engines.ask_in(2, 1, Ask::Open(Probe::boxed(&Controls::durable())));
+    engines.ask_in(2, 1, Ask::open(Probe::boxed(&Controls::durable())));
     engines.write(1, "b");
     engines.lose_all_but(&[1]);
     let plan = engines.recover(1, &engines.report(1)).unwrap();
@@ -256,7 +256,7 @@ fn recovery_leaves_out_a_half_bootstrapped_group_and_recovers_the_other_group() 
 fn recovery_from_an_outdated_folder_drops_a_partly_created_group() {
     const FOUNDERS: u64 = 2;
     let mut engines = Engines::founded(2);
-    let open = engines.ask_in(2, 2, Ask::Open(Probe::boxed(&Controls::durable())));
+    let open = engines.ask_in(2, 2, Ask::open(Probe::boxed(&Controls::durable())));
     engines.wait(open).unwrap();
     engines.write(2, "a");
     engines.stop(2);
@@ -461,8 +461,7 @@ fn a_recovered_learner_becomes_a_voter() {
     let mut engines = Engines::founded(1);
     engines.write(1, "a");
     engines.start(7);
-    let call =
-        engines.operate(1, OperationKind::AddLearner { host: 7, address: "host-7:1".into() });
+    let call = engines.ask(1, Ask::Propose(CommandKind::AddLearner, add_member(7, "host-7:1")));
     engines.wait(call).unwrap();
     assert_eq!(engines.commands(7), "a");
     engines.lose_all_but(&[7]);

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, CommandKind, OperationKind, Reader, Request};
+use raftcore_host::engine::{Ask, CommandKind, Reader, Request};
 use raftcore_host::{ErrorKind, Options};
 
 use crate::engines::{Call, Engines, TICK};
@@ -49,8 +49,8 @@ const fn always_persist(options: &mut Options) {
     options.persist_interval = Some(Duration::ZERO);
 }
 
-pub(crate) fn local_read() -> OperationKind {
-    OperationKind::Read { reader: Reader::Query(Vec::new()), min_index: Some(0) }
+pub(crate) fn local_read() -> Ask {
+    Ask::Read { reader: Reader::Query(Vec::new()), min_index: Some(0) }
 }
 
 #[test]
@@ -59,8 +59,8 @@ fn reads_do_not_wait_for_a_sync_but_a_write_does() {
     let write = engines.propose(2, "b");
     for host in [1, 2] {
         for (group, state) in [(1, "a"), (2, "")] {
-            let linearizable = engines.ask_in(group, host, Ask::Read(Vec::new()));
-            let local = engines.operate_in(group, host, local_read());
+            let linearizable = engines.ask_in(group, host, Ask::read(Vec::new()));
+            let local = engines.ask_in(group, host, local_read());
             assert_eq!(engines.answer(linearizable), Some(&Ok(state.into())));
             assert_eq!(engines.answer(local), Some(&Ok(state.into())));
         }
@@ -77,7 +77,7 @@ fn the_loser_of_a_compare_and_set_soon_reads_the_winners_value() {
             // The loser reads during the winner's sync, and its own command takes the next one.
             let value = format!("<{number}>");
             let winner = engines.propose(1, &value);
-            let read = engines.ask(host, Ask::Read(Vec::new()));
+            let read = engines.ask(host, Ask::read(Vec::new()));
             current_reads += u32::from(engines.wait(read).unwrap().ends_with(value.as_bytes()));
             engines.wait(winner).unwrap();
             engines.write(host, "forget:");
@@ -94,10 +94,10 @@ fn a_read_waits_at_most_a_tick_for_entries_that_are_not_committed() {
     }
     // All but the first of these entries need the followers' second sync.
     (0..14).for_each(|_| _ = engines.propose(1, "b"));
-    let read = engines.ask(1, Ask::Read(Vec::new()));
+    let read = engines.ask(1, Ask::read(Vec::new()));
     assert_eq!(engines.answer(read), None);
     assert!(time_to_succeed(&mut engines, read) <= TICK);
-    let next = engines.ask(1, Ask::Read(Vec::new()));
+    let next = engines.ask(1, Ask::read(Vec::new()));
     assert_eq!(time_to_succeed(&mut engines, next), Duration::ZERO);
 }
 
@@ -109,7 +109,7 @@ fn a_member_applies_what_the_others_have_synced() {
             let write = engines.propose(host, command);
             assert_eq!(time_to_succeed(&mut engines, write), Duration::ZERO);
         }
-        let read = engines.ask(slow, Ask::Read(Vec::new()));
+        let read = engines.ask(slow, Ask::read(Vec::new()));
         assert_eq!(engines.answer(read), Some(&Ok(b"a b c d".into())));
     }
 }
@@ -181,7 +181,7 @@ fn held_commands_are_proposed_when_a_blocking_sync_takes_over() {
     let mut engines = with_slow_disks(1, &[1], |_| {});
     engines.propose(1, "x");
     let held = engines.propose(1, "b");
-    engines.operate_in(2, 1, OperationKind::Snapshot);
+    engines.ask_in(2, 1, Ask::Snapshot);
     assert!(time_to_succeed(&mut engines, held) <= SYNC);
 }
 
@@ -190,11 +190,11 @@ fn a_quiet_groups_snapshot_does_not_wait_for_a_busy_group() {
     let mut engines = with_slow_disks(3, &[2], |_| {});
     engines.ask_in(2, 1, Ask::Propose(CommandKind::Plain, vec![b'x'; 70_000]));
     engines.run(TICK);
-    let first = engines.operate_in(2, 2, OperationKind::Snapshot);
+    let first = engines.ask_in(2, 2, Ask::Snapshot);
     engines.wait(first).unwrap();
     // The second call checks the large file, in a job that ends while group 1 is busy.
     engines.hang(2, true);
-    let second = engines.operate_in(2, 2, OperationKind::Snapshot);
+    let second = engines.ask_in(2, 2, Ask::Snapshot);
     engines.propose(1, "b");
     engines.hang(2, false);
     assert!(write_until(&mut engines, |it| it.answer(second).is_some()) <= SYNC);
@@ -245,7 +245,7 @@ fn a_sync_is_timed_once_and_by_the_thread_that_runs_it() {
     engines.wait(write).unwrap();
     let next = engines.propose(1, "c");
     engines.sides.get_mut(&1).unwrap().engine.on_done(done);
-    engines.operate(1, local_read());
+    engines.ask(1, local_read());
     assert_eq!(time_to_succeed(&mut engines, next), SYNC);
     engines.run(TICK);
     let after = &outside(&mut engines, 1).metrics.sync_times;
@@ -287,7 +287,7 @@ fn a_leader_whose_slow_disk_is_full_hands_over() {
 fn closing_the_host_completes_the_commands_that_wait_for_a_sync() {
     let mut engines = with_slow_disks(1, &[1], |_| {});
     let writes = ["b", "c"].map(|command| engines.propose(1, command));
-    let close = engines.ask(1, Ask::Close);
+    let close = engines.ask(1, Ask::CloseHost);
     engines.wait(close).unwrap();
     assert!(writes.iter().all(|write| matches!(engines.answer(*write), Some(Ok(_)))));
     assert_eq!(engines.controls[&1].stored().unwrap(), "a b c");
@@ -297,7 +297,7 @@ fn closing_the_host_completes_the_commands_that_wait_for_a_sync() {
 fn closing_a_group_completes_the_command_that_is_being_synced() {
     let mut engines = with_slow_disks(1, &[1], |_| {});
     let write = engines.propose(1, "b");
-    let close = engines.operate(1, OperationKind::Close { deletes: false });
+    let close = engines.ask(1, Ask::CloseGroup { deletes: false });
     engines.wait(close).unwrap();
     engines.wait(write).unwrap();
 }
@@ -308,7 +308,7 @@ fn closing_a_group_fails_if_the_running_sync_does() {
     engines.propose(1, "b");
     let disk = &engines.disks[&1];
     disk.fail_sync_at(disk.operations() + 1, std::io::ErrorKind::Other);
-    let close = engines.operate(1, OperationKind::Close { deletes: false });
+    let close = engines.ask(1, Ask::CloseGroup { deletes: false });
     assert_eq!(engines.wait(close).unwrap_err().kind, ErrorKind::CannotContinue);
 }
 

@@ -4,7 +4,7 @@ use std::io::{self, Read, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, OperationKind};
+use raftcore_host::engine::Ask;
 use raftcore_host::{ApplyError, At, ErrorKind, Frozen, Host, Options, StateMachine, Verification};
 
 use crate::engines::{Call, Engines};
@@ -16,7 +16,7 @@ use crate::versions::open;
 
 /// Starts `verify`, and lets all members reach its entry.
 pub(crate) fn begin_verify(engines: &mut Engines, host: u64) -> Call {
-    let call = engines.operate(host, OperationKind::Verify);
+    let call = engines.ask(host, Ask::Verify);
     engines.run(ELECTION_TIMEOUT);
     call
 }
@@ -66,14 +66,14 @@ fn a_long_frozen_digest_leaves_all_members_ready_for_writes_a_transfer_and_a_sna
         engines.run(ELECTION_TIMEOUT / 2);
         assert!((1..=3).all(|host| engines.status(host).is_ready), "at {:?}", engines.now);
     }
-    let snapshot = engines.operate(2, OperationKind::Snapshot);
+    let snapshot = engines.ask(2, Ask::Snapshot);
     engines.wait(snapshot).unwrap();
     assert_eq!((engines.status(3).leader, engines.controls[&2].digest.passed()), (Some(2), 0));
 }
 
 /// The reason of a `verify` on host 1 that times out.
 fn reason_of_timeout(engines: &mut Engines) -> String {
-    let call = engines.operate(1, OperationKind::Verify);
+    let call = engines.ask(1, Ask::Verify);
     let error = engines.wait(call).unwrap_err();
     assert_eq!(error.kind, ErrorKind::NotAccepted, "{error}");
     error.reason
@@ -123,7 +123,7 @@ fn a_restore_abandons_a_pending_digest_without_a_warning() {
     engines.run(5 * ELECTION_TIMEOUT);
     for _ in 0..3 {
         engines.write(1, "x");
-        let snapshot = engines.operate(1, OperationKind::Snapshot);
+        let snapshot = engines.ask(1, Ask::Snapshot);
         engines.wait(snapshot).unwrap();
     }
     let restores = engines.controls[&3].restore.passed();

@@ -40,7 +40,7 @@ fn replaying_many_logs_uses_less_than_twice_the_memory_budget() {
     let before = BYTES.load(Relaxed);
     PEAK.store(before, Relaxed);
     for group in 1..=GROUPS {
-        let what = Ask::Open(Probe::boxed(&Arc::default()));
+        let what = Ask::open(Probe::boxed(&Arc::default()));
         side.outside.requests.push(Request { group, call: group, deadline: CALL_TIMEOUT, what });
     }
     for _ in 0..100 {

@@ -3,9 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use raftcore_host::engine::{
-    Ask, CommandKind, Operation, OperationKind, Reader, Request, add_member, session_command,
-};
+use raftcore_host::engine::{Ask, CommandKind, Reader, Request, add_member, session_command};
 use raftcore_host::testing::parts::address_text;
 use raftcore_host::{Answer, ErrorKind, Verification};
 
@@ -192,37 +190,28 @@ impl Simulator {
         call: Call,
         what: Ask,
     ) {
-        let (call, deadline) =
-            (self.clients.begin(host, group, call, self.world.now), self.deadline(host, timeout));
-        let group = if matches!(what, Ask::Close) { 0 } else { group as u64 + 1 };
-        self.world.request(host, Request { group, call, deadline, what });
-    }
-
-    /// Starts an operation on a group. An operation that has no timeout in the public API gets no
-    /// timeout in the simulation.
-    pub(crate) fn begin(&mut self, host: usize, group: usize, call: Call, kind: OperationKind) {
-        use OperationKind::{Close, OpenSnapshot, SnapshotFor};
-        let deadline = match kind {
-            Close { .. } | SnapshotFor(_) | OpenSnapshot(_) => Duration::MAX,
-            _ => self.deadline(host, self.plan.call_timeout()),
+        // A call that has no timeout in the public API gets none in the simulation.
+        let deadline = match what {
+            Ask::CloseGroup { .. } | Ask::SnapshotFor(_) | Ask::OpenSnapshot(_) => Duration::MAX,
+            _ => self.deadline(host, timeout),
         };
         let call = self.clients.begin(host, group, call, self.world.now);
-        self.world.operate(host, Operation::new(group as u64 + 1, call, deadline, kind));
+        let group = if matches!(what, Ask::CloseHost) { 0 } else { group as u64 + 1 };
+        self.world.request(host, Request { group, call, deadline, what });
     }
 
     fn read_locally(&mut self, host: usize, group: usize) {
         let (index, least) = self.histories.of(host, group).last_index();
-        let read =
-            OperationKind::Read { reader: Reader::Query(Vec::new()), min_index: Some(index) };
-        self.begin(host, group, Call::LocalRead { least }, read);
+        let read = Ask::Read { reader: Reader::Query(Vec::new()), min_index: Some(index) };
+        self.ask(host, group, Call::LocalRead { least }, read);
     }
 
     /// Sends a command with its request id to a random host. The command must be applied at most
     /// once.
     fn write_once(&mut self, group: usize, command: u64, attempts: u32) {
         let (host, bytes) = (self.random.index(HOSTS), command.to_le_bytes().to_vec());
-        let once = OperationKind::ProposeOnce { id: bytes.clone(), command: bytes };
-        self.begin(host, group, Call::Once { command, attempts }, once);
+        let once = Ask::ProposeOnce { id: bytes.clone().into(), command: bytes.into() };
+        self.ask(host, group, Call::Once { command, attempts }, once);
     }
 
     fn new_command(&mut self, host: usize, group: usize) -> u64 {
@@ -243,7 +232,7 @@ impl Simulator {
 
     fn read(&mut self, host: usize, group: usize) {
         let floor = self.histories.of(host, group).floor();
-        self.ask(host, group, Call::Read { floor }, Ask::Read(Vec::new()));
+        self.ask(host, group, Call::Read { floor }, Ask::read(Vec::new()));
     }
 
     /// Makes a call on a random host, and schedules the next call.

@@ -84,7 +84,7 @@ impl Harness for Cluster {
             _ if caller == SET_UP => return,
             [wins] => {
                 self.wins[caller as usize - 1] += u64::from(wins);
-                Ask::Read(Vec::new())
+                Ask::read(Vec::new())
             }
             _ => Ask::Propose(CommandKind::Plain, answer),
         };
@@ -105,13 +105,13 @@ fn compete(syncs: [u64; HOSTS], callers: [usize; 2], time: u64) -> [u64; 2] {
         let mut options = Options::new(host as u64 + 1, members);
         (options.log.segment_bytes, options.log.reserve_bytes) = (4 << 20, 256 << 10);
         cluster.world.start(host, &options).unwrap();
-        cluster.world.add(0, Call { host, caller: SET_UP, what: Ask::Open(Box::new(Register(0))) });
+        cluster.world.add(0, Call { host, caller: SET_UP, what: Ask::open(Box::new(Register(0))) });
     }
     cluster.world.add(6 * SECONDS, Call { host: 0, caller: SET_UP, what: Ask::Transfer(1) });
     cluster.run_for(8 * SECONDS);
     cluster.world.hosts.iter_mut().zip(syncs).for_each(|(host, time)| host.disk_latency = time);
     for (caller, host) in (1..).zip(callers) {
-        cluster.world.add(0, Call { host, caller, what: Ask::Read(Vec::new()) });
+        cluster.world.add(0, Call { host, caller, what: Ask::read(Vec::new()) });
     }
     cluster.run_for(time);
     cluster.wins

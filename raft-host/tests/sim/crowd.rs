@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, CommandKind, Job, Operation, OperationKind, Request};
+use raftcore_host::engine::{Ask, CommandKind, Job, Request};
 use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, Random, World, address_text};
 use raftcore_host::{Answer, Event as HostEvent, Options};
 use raftcore_log::PowerLoss;
@@ -97,7 +97,7 @@ impl Crowd {
         self.run_for(self.plan.call_timeout());
         for (host, group) in (0..HOSTS).flat_map(|host| (0..GROUPS).map(move |it| (host, it))) {
             let floor = lock(&self.histories[group]).floor();
-            self.ask(host, group, Call::Read { floor }, Ask::Read(Vec::new()));
+            self.ask(host, group, Call::Read { floor }, Ask::read(Vec::new()));
         }
         self.run_for(self.plan.call_timeout());
         self.check_answered();
@@ -138,7 +138,8 @@ impl Crowd {
     /// Requests a snapshot of every group, and closes some groups while the snapshots run or wait.
     fn snapshot_and_close(&mut self, host: usize) {
         trace!(self, "host {} takes a snapshot of every group, and closes some", host + 1);
-        (0..GROUPS).for_each(|it| self.operate(host, it, Call::Snapshot, OperationKind::Snapshot));
+        (0..GROUPS)
+            .for_each(|it| self.ask_without_timeout(host, it, Call::Snapshot, Ask::Snapshot));
         let time = self.random.between(0, self.plan.timeout);
         self.run_for(time);
         for group in 0..GROUPS {
@@ -146,7 +147,12 @@ impl Crowd {
                 (at, of) == (host, group) && matches!(call, Call::Open | Call::Close)
             });
             if !is_changing && self.random.percent(30) {
-                self.operate(host, group, Call::Close, OperationKind::Close { deletes: false });
+                self.ask_without_timeout(
+                    host,
+                    group,
+                    Call::Close,
+                    Ask::CloseGroup { deletes: false },
+                );
             }
         }
     }
@@ -189,7 +195,7 @@ impl Crowd {
         let mut machine = Machine::new(&self.histories[group], &self.plan);
         machine.can_freeze = self.random.percent(50);
         machine.snapshot_calls = Arc::clone(&self.hosts[host].calls);
-        self.ask(host, group, Call::Open, Ask::Open(Box::new(machine)));
+        self.ask(host, group, Call::Open, Ask::open(Box::new(machine)));
     }
 
     fn write_everywhere(&mut self) {
@@ -218,9 +224,10 @@ impl Crowd {
         self.world.request(host, Request { group: group as u64 + 1, call, deadline, what });
     }
 
-    fn operate(&mut self, host: usize, group: usize, call: Call, kind: OperationKind) {
+    fn ask_without_timeout(&mut self, host: usize, group: usize, call: Call, what: Ask) {
         let call = self.begin(host, group, call);
-        self.world.operate(host, Operation::new(group as u64 + 1, call, Duration::MAX, kind));
+        let deadline = Duration::MAX;
+        self.world.request(host, Request { group: group as u64 + 1, call, deadline, what });
     }
 }
 

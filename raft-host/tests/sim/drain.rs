@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, CommandKind, Job, Operation, OperationKind, Request};
+use raftcore_host::engine::{Ask, CommandKind, Job, Request};
 use raftcore_host::testing::parts::{
     Conditions, Harness, MILLIS, Random, SECONDS, World, address_text,
 };
@@ -71,7 +71,7 @@ impl Drain {
             (options.log.segment_bytes, options.log.reserve_bytes) = (FILE, FILE);
             options.snapshot_bytes = snapshot_bytes;
             self.world.start(host, &options).expect("a host should start on an empty disk");
-            self.ask(host, Ask::Open(Box::new(Queue(0))));
+            self.ask(host, Ask::open(Box::new(Queue(0))));
         }
         self.run_for(6 * SECONDS);
         for _ in 0..ROUNDS {
@@ -104,8 +104,9 @@ impl Drain {
             self.write(0);
             self.run_for(SECONDS);
             for host in 0..self.world.hosts.len() {
-                let save = Operation::new(1, 0, Duration::MAX, OperationKind::Snapshot);
-                self.world.operate(host, save);
+                let save =
+                    Request { group: 1, call: 0, deadline: Duration::MAX, what: Ask::Snapshot };
+                self.world.request(host, save);
             }
             self.run_for(SECONDS);
         }

@@ -98,7 +98,7 @@ impl Cluster {
         self.world.hosts[host].disk_latency =
             cloud_latency(self.seed, host).unwrap_or(self.random.between(50, 2 * MILLIS));
         self.world.start(host, &options).expect("a host should start");
-        (1..=self.groups).for_each(|group| self.ask(host, group, Ask::Open(Box::new(Nothing))));
+        (1..=self.groups).for_each(|group| self.ask(host, group, Ask::open(Box::new(Nothing))));
     }
 
     fn ask(&mut self, host: usize, group: u64, what: Ask) {
@@ -110,7 +110,7 @@ impl Cluster {
 
     fn write_and_read(&mut self, host: usize, group: u64) {
         self.ask(host, group, Ask::Propose(CommandKind::Plain, vec![1]));
-        self.ask(host, group, Ask::Read(Vec::new()));
+        self.ask(host, group, Ask::read(Vec::new()));
     }
 
     /// Drops a connection with the bytes in transit. Each end notices within `delay`.

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, CommandKind, Job, Operation, OperationKind, Request};
+use raftcore_host::engine::{Ask, CommandKind, Job, Request};
 use raftcore_host::testing::parts::{
     Conditions, Harness, MILLIS, Random, SECONDS, World, address_text,
 };
@@ -255,7 +255,7 @@ impl Harm {
         for group in 1..=self.workload.groups {
             let spent = Arc::clone(&self.hosts[host].spent);
             let machine = Machine { spent, batch_cost, save_cost };
-            self.ask(host, group, "an opening", Ask::Open(Box::new(machine)));
+            self.ask(host, group, "an opening", Ask::open(Box::new(machine)));
         }
     }
 
@@ -316,7 +316,7 @@ impl Harm {
             self.write(host, group, cost);
         }
         if self.random.percent(20) {
-            self.ask(host, group, "a read", Ask::Read(Vec::new()));
+            self.ask(host, group, "a read", Ask::read(Vec::new()));
         }
         pause
     }
@@ -424,8 +424,8 @@ impl Harness for Harm {
                 self.ideal.add(self.workload.save_cost, self.world.now);
                 let is_unwell = allowed::is_too_slow_for_load(self.workload.slowness[host]);
                 let call = if is_unwell { 0 } else { self.begin("a snapshot") };
-                let save = Operation::new(group, call, Duration::MAX, OperationKind::Snapshot);
-                self.world.operate(host, save);
+                let save = Request { group, call, deadline: Duration::MAX, what: Ask::Snapshot };
+                self.world.request(host, save);
                 self.random.between(PERIOD, 2 * PERIOD)
             }
         };

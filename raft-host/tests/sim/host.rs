@@ -258,7 +258,7 @@ impl Simulator {
         machine.process.clone_from(&state.process);
         machine.persist_fault = Arc::clone(&state.persist_fault);
         machine.calls = Arc::clone(&state.apply_calls);
-        self.ask(host, group, Call::OpenGroup, Ask::Open(Box::new(machine.observed(state.id))));
+        self.ask(host, group, Call::OpenGroup, Ask::open(Box::new(machine.observed(state.id))));
     }
 
     /// Kills the process of a host. If `loss` is set, the power fails as well, and the disk loses

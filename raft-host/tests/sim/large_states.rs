@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, CommandKind, Job, Operation, OperationKind, Request};
+use raftcore_host::engine::{Ask, CommandKind, Job, Request};
 use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, Random, World, address_text};
 use raftcore_host::{Answer, Event as HostEvent, Metrics, Options, Status};
 use raftcore_log::PowerLoss;
@@ -132,8 +132,8 @@ impl LargeStates {
         for _ in 0..SNAPSHOT_CALLS {
             let (other, group) = (self.random.pick(&others), self.random.index(GROUPS));
             let call = self.begin(group, Call::Snapshot);
-            let kind = OperationKind::Snapshot;
-            self.world.operate(other, Operation::new(group as u64 + 1, call, Duration::MAX, kind));
+            let (deadline, what) = (Duration::MAX, Ask::Snapshot);
+            self.world.request(other, Request { group: group as u64 + 1, call, deadline, what });
             self.write(WRITES_TO_COMPACT / 2);
         }
         // The pauses double while no snapshot fits. A successful transfer would reset them.
@@ -225,7 +225,7 @@ impl LargeStates {
                 host,
                 group,
                 Call::Open,
-                Ask::Open(Box::new(machine.observed(host as u64 + 1))),
+                Ask::open(Box::new(machine.observed(host as u64 + 1))),
             );
         }
     }

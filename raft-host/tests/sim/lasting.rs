@@ -58,7 +58,7 @@ impl Overload {
             (options.log.segment_bytes, options.log.reserve_bytes) = (256 << 10, 256 << 10);
             this.world.start(host, &options).expect("a host should start on an empty disk");
             let counter = Counter(Arc::clone(&this.counts[host]));
-            this.ask(host, 10 * SECONDS, Ask::Open(Box::new(counter)));
+            this.ask(host, 10 * SECONDS, Ask::open(Box::new(counter)));
             this.run_for(33 * MILLIS);
         }
         this.run_for(8 * SECONDS);

@@ -107,7 +107,7 @@ impl Promises {
         self.world.hosts[host].disk_latency = self.random.between(MILLIS, MAX_HEALTHY_LATENCY);
         self.world.start(host, &options(host)).expect("a host should start");
         self.synced[host] = None;
-        (1..=GROUPS).for_each(|group| self.ask(host, group, Ask::Open(Box::new(Nothing))));
+        (1..=GROUPS).for_each(|group| self.ask(host, group, Ask::open(Box::new(Nothing))));
     }
 
     fn ask(&mut self, host: usize, group: u64, what: Ask) {
@@ -121,7 +121,7 @@ impl Promises {
         let group = 1 + self.random.index(GROUPS as usize) as u64;
         let what = match self.random.index(100) {
             0 => Ask::Transfer(host as u64 + 1),
-            1..40 => Ask::Read(Vec::new()),
+            1..40 => Ask::read(Vec::new()),
             _ => Ask::Propose(CommandKind::Plain, vec![1]),
         };
         if self.world.is_up(host) {

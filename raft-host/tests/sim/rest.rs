@@ -3,7 +3,7 @@
 //! injects faults that pings do not reveal: a state machine hangs or a group is closed, while the
 //! host keeps running.
 
-use raftcore_host::engine::OperationKind;
+use raftcore_host::engine::Ask;
 use raftcore_host::testing::parts::Harness;
 
 use crate::clients::Call;
@@ -52,7 +52,7 @@ impl Simulator {
         if is_open && self.world.is_up(host) && !state.is_closed[group] {
             trace!(self, "operator: {state} closes group {}", group + 1);
             self.hosts[host].is_closed[group] = true;
-            self.begin(host, group, Call::CloseGroup, OperationKind::Close { deletes: false });
+            self.ask(host, group, Call::CloseGroup, Ask::CloseGroup { deletes: false });
         }
     }
 
@@ -71,7 +71,7 @@ impl Simulator {
             }
             if self.hosts[host].folder.must_delete[group] {
                 self.hosts[host].is_closed[group] = true;
-                self.begin(host, group, Call::CloseGroup, OperationKind::Close { deletes: true });
+                self.ask(host, group, Call::CloseGroup, Ask::CloseGroup { deletes: true });
                 continue;
             }
             let mut delay = planned.filter(|(late, _)| *late == group).map(|(_, delay)| delay);

@@ -93,7 +93,7 @@ impl Sites {
         options.log.reserve_bytes = 256 << 10;
         self.world.start(host, &options).expect("a host should start");
         for group in 1..=self.setup.groups {
-            self.ask(host, group, Ask::Open(Box::new(Counter(Arc::clone(&self.applied[host])))));
+            self.ask(host, group, Ask::open(Box::new(Counter(Arc::clone(&self.applied[host])))));
         }
         (0..WRITERS).for_each(|writer| self.plan_write(host, 1 + writer % self.setup.groups));
     }
@@ -111,7 +111,7 @@ impl Sites {
     /// Stops a host, and closes it first if the stop is clean.
     fn stop(&mut self, host: usize, is_clean: bool) {
         if is_clean {
-            self.ask(host, 0, Ask::Close);
+            self.ask(host, 0, Ask::CloseHost);
             self.run_for(ELECTION_TIMEOUT);
         }
         self.kill(host);

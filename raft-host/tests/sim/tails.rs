@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, CommandKind, Job, Operation, OperationKind, Reader, Request};
+use raftcore_host::engine::{Ask, CommandKind, Job, Reader, Request};
 use raftcore_host::testing::parts::{
     Conditions, Harness, MILLIS, Random, SECONDS, World, address_text,
 };
@@ -175,7 +175,7 @@ impl Tails {
         self.options.id = host as u64 + 1;
         self.world.start(host, &self.options).expect("a host should start");
         let counter = Counter { count: 0, database: self.databases[host].clone() };
-        self.ask(host, Kind::Open, Ask::Open(Box::new(counter)));
+        self.ask(host, Kind::Open, Ask::open(Box::new(counter)));
     }
 
     /// Returns the number and the deadline of a new call.
@@ -191,21 +191,16 @@ impl Tails {
         self.world.request(host, Request { group: 1, call, deadline, what });
     }
 
-    fn operate(&mut self, host: usize, kind: OperationKind) {
-        let (call, deadline) = self.begin(host, Kind::Other);
-        self.world.operate(host, Operation::new(1, call, deadline, kind));
-    }
-
     fn call(&mut self, host: usize, kind: Kind) {
         match (kind, self.random.index(100)) {
             (Kind::Write, _) => self.ask(host, kind, Ask::Propose(CommandKind::Plain, vec![1; 16])),
-            (Kind::Read, _) => self.ask(host, kind, Ask::Read(Vec::new())),
+            (Kind::Read, _) => self.ask(host, kind, Ask::read(Vec::new())),
             (_, 0) => self.ask(host, kind, Ask::Transfer(host as u64 + 1)),
-            (_, 1..4) => self.operate(host, OperationKind::Snapshot),
-            (_, 4..8) => self.operate(host, OperationKind::Verify),
+            (_, 1..4) => self.ask(host, Kind::Other, Ask::Snapshot),
+            (_, 4..8) => self.ask(host, Kind::Other, Ask::Verify),
             (_, 8..16) => {
                 let reader = Reader::AfterPersist(Box::new(|| {}));
-                self.operate(host, OperationKind::Read { reader, min_index: Some(0) });
+                self.ask(host, Kind::Other, Ask::Read { reader, min_index: Some(0) });
             }
             _ => {}
         }

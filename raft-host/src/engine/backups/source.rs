@@ -123,7 +123,7 @@ impl BackupSlot {
         lock(&self.0).take().ok_or_else(|| Error::stopped("no snapshot was opened for this backup"))
     }
 
-    /// For the simulator: writes the backup. Call this after the `OpenSnapshot` operation has
+    /// For the simulator: writes the backup. Call this after the `OpenSnapshot` call has
     /// succeeded.
     ///
     /// # Errors

@@ -46,19 +46,6 @@ pub enum CommandKind {
     RemoveMember = 4,
     /// Records a member's address and the id of its data folder in the group's member table.
     Register = 5,
-}
-
-/// All kinds of command: those of [`CommandKind`], and those that format version 2 added.
-/// `CommandKind` is part of the released API, so it cannot get new variants.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[repr(u8)]
-pub(crate) enum Kind {
-    Plain = 0,
-    OpenSession = 1,
-    InSession = 2,
-    AddMember = 3,
-    RemoveMember = 4,
-    Register = 5,
     /// A command for the state machine, applied once per request id.
     Once = 6,
     /// A timer event: the leader's clock has reached the deadline that the state machine has set.
@@ -71,29 +58,10 @@ pub(crate) enum Kind {
     Verify = 10,
 }
 
-impl From<CommandKind> for Kind {
-    fn from(kind: CommandKind) -> Self {
-        match kind {
-            CommandKind::Plain => Self::Plain,
-            CommandKind::OpenSession => Self::OpenSession,
-            CommandKind::InSession => Self::InSession,
-            CommandKind::AddMember => Self::AddMember,
-            CommandKind::RemoveMember => Self::RemoveMember,
-            CommandKind::Register => Self::Register,
-        }
-    }
-}
-
 impl CommandKind {
-    pub(crate) fn counted_len(self, command: &[u8]) -> usize {
-        Kind::from(self).counted_len(command)
-    }
-}
-
-impl Kind {
     /// Returns the length of `command` to check against [`MAX_COMMAND_BYTES`]. Session and request
     /// id headers do not count.
-    fn counted_len(self, command: &[u8]) -> usize {
+    pub(crate) fn counted_len(self, command: &[u8]) -> usize {
         let mut from = Take(command);
         match self {
             Self::InSession => drop(SessionHeader::take(&mut from)),
@@ -217,26 +185,26 @@ pub(crate) enum MemberRequest<'a> {
 
 impl<'a> Command<'a> {
     /// Decodes the body of a command. Returns `None` if the body is malformed.
-    pub(crate) fn read(kind: Kind, body: &'a [u8]) -> Option<Self> {
+    pub(crate) fn read(kind: CommandKind, body: &'a [u8]) -> Option<Self> {
         use MemberRequest::{Add, AddLearner, Register, Remove};
         let mut from = Take(body);
         Some(match kind {
-            Kind::Plain => Self::Plain,
-            Kind::OpenSession => Self::OpenSession,
-            Kind::InSession => Self::InSession(SessionHeader::take(&mut from)?, from.0),
-            Kind::Once => Self::Once(RequestHeader::take(&mut from)?, from.0),
-            Kind::Timer => Self::Timer,
-            Kind::Upgrade => Self::Upgrade(from.u32()?),
-            Kind::Verify => Self::Verify(from.u64()?),
-            Kind::AddMember => {
+            CommandKind::Plain => Self::Plain,
+            CommandKind::OpenSession => Self::OpenSession,
+            CommandKind::InSession => Self::InSession(SessionHeader::take(&mut from)?, from.0),
+            CommandKind::Once => Self::Once(RequestHeader::take(&mut from)?, from.0),
+            CommandKind::Timer => Self::Timer,
+            CommandKind::Upgrade => Self::Upgrade(from.u32()?),
+            CommandKind::Verify => Self::Verify(from.u64()?),
+            CommandKind::AddMember => {
                 Self::Members(Add { host: HostId(from.u64()?), address: take_text(&mut from)? })
             }
-            Kind::AddLearner => {
+            CommandKind::AddLearner => {
                 let host = HostId(from.u64()?);
                 Self::Members(AddLearner { host, address: take_text(&mut from)? })
             }
-            Kind::RemoveMember => Self::Members(Remove { host: HostId(from.u64()?) }),
-            Kind::Register => {
+            CommandKind::RemoveMember => Self::Members(Remove { host: HostId(from.u64()?) }),
+            CommandKind::Register => {
                 let member = MemberId(from.u64()?);
                 let folder = FolderId(from.u128()?);
                 let address = take_text(&mut from)?;
@@ -308,7 +276,7 @@ impl PartWriter {
         Self { bytes, start, count: 0 }
     }
 
-    pub(crate) fn push(&mut self, kind: Kind, command: &[u8]) {
+    pub(crate) fn push(&mut self, kind: CommandKind, command: &[u8]) {
         self.bytes.put_u32((command.len() as u32) << 4 | kind as u32);
         self.bytes.put_raw(command);
         self.count += 1;
@@ -377,12 +345,12 @@ impl<'a> Part<'a> {
 }
 
 impl<'a> Iterator for Part<'a> {
-    type Item = (Kind, &'a [u8]);
+    type Item = (CommandKind, &'a [u8]);
 
     fn next(&mut self) -> Option<Self::Item> {
         let header = self.commands.u32()?;
         let command = self.commands.raw((header >> 4) as usize)?;
-        Some((Kind::from_number(header & 15)?, command))
+        Some((CommandKind::from_number(header & 15)?, command))
     }
 }
 
@@ -402,7 +370,7 @@ mod tests {
 
     fn part(commands: &[&[u8]]) -> Vec<u8> {
         let mut part = PartWriter::after(Vec::new(), Origin(7), 100);
-        commands.iter().for_each(|command| part.push(Kind::Plain, command));
+        commands.iter().for_each(|command| part.push(CommandKind::Plain, command));
         part.finish()
     }
 
@@ -442,7 +410,7 @@ mod tests {
 
     #[test]
     fn a_batch_with_a_command_that_no_member_could_apply_is_rejected() {
-        use Kind::{AddMember, InSession, Register, RemoveMember};
+        use CommandKind::{AddMember, InSession, Register, RemoveMember};
         for kind in [InSession, AddMember, RemoveMember, Register] {
             let mut part = PartWriter::after(Vec::new(), Origin(7), 100);
             part.push(kind, b"short");

@@ -28,7 +28,7 @@ impl Version {
     pub(crate) const ONE: Self = Self(1);
     /// Version 2 adds invitations to join a group, log entries that record a leader's decisions,
     /// and an extra step that makes a membership change final. It also adds the exchange of clock
-    /// readings between hosts, and the commands for which `Kind::needs_version_two` is true.
+    /// readings between hosts, and the commands for which `CommandKind::needs_version_two` is true.
     pub(crate) const TWO: Self = Self(2);
     /// Version 3 adds health reports, which are network frames only. The format of replicated data
     /// is unchanged, so a leader never needs to raise its group's format version to 3.

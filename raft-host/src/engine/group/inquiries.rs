@@ -7,7 +7,7 @@ use super::stopped::Stopped;
 use super::{Group, Phase, Running};
 use crate::engine::commands::proposals::Proposal;
 use crate::engine::context::Context;
-use crate::engine::formats::command::Kind;
+use crate::engine::formats::command::CommandKind;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::formats::repairs::Repairs;
 use crate::engine::formats::report::Report;
@@ -134,7 +134,7 @@ impl Group {
                 let command = self.machine_version.to_le_bytes().to_vec();
                 let upgrade = Proposal::new(
                     inquiry.caller,
-                    Kind::Upgrade,
+                    CommandKind::Upgrade,
                     command,
                     context.now(),
                     inquiry.deadline,
@@ -144,8 +144,13 @@ impl Group {
             (Next::ProposeVerify, Phase::Running(running)) => {
                 inquiry.nonce = context.random();
                 let command = inquiry.nonce.to_le_bytes().to_vec();
-                let verify =
-                    Proposal::new(None, Kind::Verify, command, context.now(), inquiry.deadline);
+                let verify = Proposal::new(
+                    None,
+                    CommandKind::Verify,
+                    command,
+                    context.now(),
+                    inquiry.deadline,
+                );
                 running.calls.proposals.push(verify);
                 self.inquiries.push(inquiry);
             }

@@ -21,7 +21,7 @@ use raftcore_log::Folder;
 use super::backups::stored_groups;
 use super::context::{Context, Settings};
 use super::disk::Disk;
-use super::environment::{Operation, Request};
+use super::environment::Request;
 use super::failure::Failure;
 use super::formats::command::MAX_METADATA_BYTES;
 use super::group::Running;
@@ -85,7 +85,6 @@ struct Inputs {
     /// How many calls with a caller the engine has taken so far. Only the invariants need this.
     calls: u64,
     requests: Vec<Request>,
-    operations: Vec<Operation>,
 }
 
 #[derive(Default)]

@@ -11,8 +11,8 @@ use crate::engine::backups::source::{BackupSlot, Source};
 use crate::engine::commands::Calls;
 use crate::engine::commands::proposals::Proposal;
 use crate::engine::context::Context;
-use crate::engine::environment::{Ask, Awaited, Environment, Operation, OperationKind, Request};
-use crate::engine::formats::command::{self, Kind, RequestHeader};
+use crate::engine::environment::{Ask, Awaited, Environment, Request};
+use crate::engine::formats::command::{CommandKind, RequestHeader};
 use crate::engine::formats::records::HOST_GROUP;
 use crate::engine::group::{Group, Running};
 use crate::engine::ids::{CallId, Caller, GroupId, HostId};
@@ -40,37 +40,17 @@ impl Engine {
     /// Starts the new calls in the order in which they were made.
     pub(super) fn take_requests(&mut self, env: &mut dyn Environment) {
         let mut requests = std::mem::take(&mut self.inputs.requests);
-        let mut operations = std::mem::take(&mut self.inputs.operations);
         env.take_requests(&mut requests);
-        env.take_operations(&mut operations);
-        let mut waiting = operations.drain(..).peekable();
-        for (place, Request { group, call, deadline, what }) in requests.drain(..).enumerate() {
-            while let Some(operation) = waiting.next_if(|it| it.requests_before <= place) {
-                self.accept_operation(operation, env);
-            }
-            let call = self.take_call(group, call, deadline);
+        for Request { group, call, deadline, what } in requests.drain(..) {
+            self.inputs.calls += u64::from(call > 0);
+            let caller = (call > 0).then_some(CallId(call));
+            let call = Call { group: GroupId(group), caller, deadline };
             if let Err(error) = self.check_running().and_then(|()| self.on_request(call, what, env))
             {
-                self.context.out.answer(call.caller, Err(error));
+                self.context.out.answer(caller, Err(error));
             }
         }
-        waiting.for_each(|operation| self.accept_operation(operation, env));
         self.inputs.requests = requests;
-        self.inputs.operations = operations;
-    }
-
-    fn accept_operation(&mut self, operation: Operation, env: &mut dyn Environment) {
-        let call = self.take_call(operation.group, operation.call, operation.deadline);
-        let begun =
-            self.check_running().and_then(|()| self.on_operation(call, operation.kind, env));
-        if let Err(error) = begun {
-            self.context.out.answer(call.caller, Err(error));
-        }
-    }
-
-    fn take_call(&mut self, group: u64, call: u64, deadline: Duration) -> Call {
-        self.inputs.calls += u64::from(call > 0);
-        Call { group: GroupId(group), caller: (call > 0).then_some(CallId(call)), deadline }
     }
 
     fn check_running(&self) -> Result<(), Error> {
@@ -85,90 +65,75 @@ impl Engine {
         what: Ask,
         env: &mut dyn Environment,
     ) -> Result<(), Error> {
-        match what {
-            Ask::Open(machine) => self.open_group(call, machine, None),
-            Ask::Propose(kind, command) => self.propose(call, kind.into(), command),
-            Ask::Read(query) => self.add_read(call, Reader::Query(query), None),
-            Ask::Transfer(host) => self.wait(call, Until::Leads(HostId(host))),
-            Ask::Close => {
-                // Let the commands that wait for the sync complete first.
-                self.finish_background_sync(env);
-                self.begin_closing(call.caller, call.deadline);
-                Ok(())
-            }
-        }
-    }
-
-    fn on_operation(
-        &mut self,
-        call: Call,
-        kind: OperationKind,
-        env: &mut dyn Environment,
-    ) -> Result<(), Error> {
         let indexes = || {
             let running = self.groups.running(call.group);
             running.map(Running::indexes).unwrap_or_default()
         };
-        match kind {
-            OperationKind::Open { machine, members } => self.open_group(call, machine, members),
-            OperationKind::Close { deletes } => {
+        match what {
+            Ask::Open { machine, members } => self.open_group(call, machine, members.map(|it| *it)),
+            Ask::CloseGroup { deletes } => {
                 self.finish_background_sync(env);
                 self.check_running()?;
                 self.cancel_transfers(call.group, env);
                 self.close_group(call, deletes)
             }
-            OperationKind::ProposeOnce { id, command } => {
+            Ask::CloseHost => {
+                // Let the commands that wait for the sync complete first.
+                self.finish_background_sync(env);
+                self.begin_closing(call.caller, call.deadline);
+                Ok(())
+            }
+            Ask::Propose(kind, command) => self.propose(call, kind, command),
+            Ask::ProposeOnce { id, command } => {
                 let options = &self.context.settings.options;
                 let window = options.request_window.as_micros().try_into().unwrap_or(u64::MAX);
                 let header =
                     RequestHeader { id: &id, window, max_bytes: options.max_request_bytes };
-                self.propose(call, Kind::Once, header.before(&command))
+                self.propose(call, CommandKind::Once, header.before(&command))
             }
-            OperationKind::AddLearner { host, address } => {
-                self.propose(call, Kind::AddLearner, command::add_member(host, &address))
-            }
-            OperationKind::Read { reader, min_index } => self.add_read(call, reader, min_index),
-            OperationKind::WaitForNewer(index) => {
+            Ask::Read { reader, min_index } => self.add_read(call, reader, min_index),
+            Ask::WaitForNewer(index) => {
                 let Call { group, caller, deadline } = call;
                 let calls = self.calls_with_place(group, |calls| calls.reads.watches())?;
                 let watch = Query { caller, reader: Reader::Index, deadline };
                 calls.reads.push_local(index.saturating_add(1), watch);
                 Ok(())
             }
-            OperationKind::WatchLeadership(term) => self.wait(call, Until::LeadershipChanges(term)),
-            OperationKind::Resign { term, has_failed } => self.resign(call, term, has_failed),
-            OperationKind::WaitUntilVoter(host) => self.wait(call, Until::Votes(HostId(host))),
-            OperationKind::WaitUntilAt { host, address, awaited } => {
+            Ask::WatchLeadership(term) => self.wait(call, Until::LeadershipChanges(term)),
+            Ask::Resign { term, has_failed } => self.resign(call, term, has_failed),
+            Ask::WaitUntilVoter(host) => self.wait(call, Until::Votes(HostId(host))),
+            Ask::WaitUntilAt { host, address, awaited } => {
                 self.wait_until_at(call, HostId(host), &address, awaited)
             }
-            OperationKind::HandOver => self.wait(call, Until::AnotherLeads),
-            OperationKind::WaitUntilSafeToStop => {
+            Ask::Transfer(host) => self.wait(call, Until::Leads(HostId(host))),
+            Ask::HandOver => self.wait(call, Until::AnotherLeads),
+            Ask::WaitUntilSafeToStop => {
                 let wanted = Confirmation { applied: indexes().0, asked: self.context.now() };
                 self.wait(call, Until::OthersHave(wanted))
             }
-            OperationKind::Snapshot => self.wait(call, Until::Saved(indexes().1)),
-            OperationKind::SnapshotFor(slot) => self.snapshot_for(call, indexes().1, &slot),
-            OperationKind::Upgrade => self.inquire(call, Purpose::Upgrade),
-            OperationKind::CheckUpgrade => self.inquire(call, Purpose::CheckUpgrade),
-            OperationKind::Verify => self.inquire(call, Purpose::Verify),
-            OperationKind::SkipCommand(command) => self.inquire(call, Purpose::Skip(command)),
-            OperationKind::FailedCommand => {
+            Ask::Snapshot => self.wait(call, Until::Saved(indexes().1)),
+            Ask::SnapshotFor(slot) => self.snapshot_for(call, indexes().1, &slot),
+            Ask::Upgrade => self.inquire(call, Purpose::Upgrade),
+            Ask::CheckUpgrade => self.inquire(call, Purpose::CheckUpgrade),
+            Ask::Verify => self.inquire(call, Purpose::Verify),
+            Ask::SkipCommand(command) => self.inquire(call, Purpose::Skip(command)),
+            Ask::FailedCommand => {
                 let group = self.groups.for_call(call.group)?;
                 self.context.out.answer(call.caller, group.failed_command());
                 Ok(())
             }
-            OperationKind::Cancel(number) => {
+            Ask::Cancel(number) => {
                 self.calls(call.group)?.cancel(CallId(number));
                 self.context.out.answer(call.caller, Ok(Vec::new()));
                 Ok(())
             }
-            OperationKind::Withdraw(number) => {
+            Ask::Withdraw(number) => {
                 self.groups.for_call(call.group)?.withdraw(CallId(number), &mut self.context);
                 self.context.out.answer(call.caller, Ok(Vec::new()));
                 Ok(())
             }
-            OperationKind::OpenSnapshot(slot) => self.open_snapshot(call, &slot),
-            OperationKind::CheckSnapshot => self.pass_on(call, Running::check_snapshot),
+            Ask::OpenSnapshot(slot) => self.open_snapshot(call, &slot),
+            Ask::CheckSnapshot => self.pass_on(call, Running::check_snapshot),
         }
     }
 
@@ -259,7 +224,7 @@ impl Engine {
     }
 
     #[inline(always)]
-    fn propose(&mut self, call: Call, kind: Kind, command: Vec<u8>) -> Result<(), Error> {
+    fn propose(&mut self, call: Call, kind: CommandKind, command: Vec<u8>) -> Result<(), Error> {
         let proposal = Proposal::new(call.caller, kind, command, self.context.now(), call.deadline);
         self.calls_with_room(call.group, proposal.is_urgent())?.proposals.push(proposal);
         Ok(())

@@ -246,7 +246,6 @@ impl Engine {
         }
         self.inputs.done.shrink_to(KEPT_ITEMS);
         self.inputs.requests.shrink_to(KEPT_ITEMS);
-        self.inputs.operations.shrink_to(KEPT_ITEMS);
         // A member that lacks room gets ticks, because it keeps trying to save or receive.
         let ticked = self.groups.ticked_ids();
         let mut running = ticked.iter().filter_map(|id| self.groups.running(*id));

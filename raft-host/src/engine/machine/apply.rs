@@ -9,7 +9,7 @@ use raftcore::{Entry, Index, StorageApply};
 use super::Machine;
 use super::notes::Notes;
 use crate::engine::failure::{Failure, guarded};
-use crate::engine::formats::command::{Command, Kind, Part, RequestHeader, SessionHeader};
+use crate::engine::formats::command::{Command, CommandKind, Part, RequestHeader, SessionHeader};
 use crate::engine::formats::decision::Decision;
 use crate::engine::formats::entry::Contents;
 use crate::engine::state::State;
@@ -168,7 +168,7 @@ impl Application {
             plain.reserve(part.count as usize);
             let end = self.results.len() + plain.len() + part.count as usize;
             while let Some((kind, body)) = part.next() {
-                if kind == Kind::Plain && !self.is_next_skipped() {
+                if kind == CommandKind::Plain && !self.is_next_skipped() {
                     plain.push((body, self.next_at()));
                     if self.notes.as_ref().is_some_and(Notes::is_stepping) {
                         if self.continues_plain(part) {
@@ -204,7 +204,7 @@ impl Application {
 
     /// Whether the next command in `rest` would share a call of `apply_many` with the last one.
     fn continues_plain(&self, mut rest: Part<'_>) -> bool {
-        rest.next().is_some_and(|(kind, _)| kind == Kind::Plain) && !self.is_next_skipped()
+        rest.next().is_some_and(|(kind, _)| kind == CommandKind::Plain) && !self.is_next_skipped()
     }
 
     fn is_next_skipped(&self) -> bool {

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use super::Link;
 use super::calls::for_pending;
-use crate::engine::OperationKind;
+use crate::engine::Ask;
 use crate::types::error::Answer;
 use crate::types::event::Event;
 use crate::types::lock;
@@ -27,7 +27,7 @@ impl Link {
         let link = Arc::clone(self);
         let callback = Box::new(move |answer| link.on_verified(group, answer));
         // The result must not wait behind the application's callbacks.
-        for_pending(|| self.start_operation(group, TIMEOUT, OperationKind::Verify, callback));
+        for_pending(|| self.start(group, TIMEOUT, Ask::Verify, callback));
     }
 
     fn on_verified(self: &Arc<Self>, group: u64, answer: Answer) {

@@ -6,7 +6,7 @@ use std::io::{self, Read, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, CommandKind, Engine, Operation, OperationKind, add_member};
+use raftcore_host::engine::{Ask, CommandKind, Engine, Request, add_member};
 use raftcore_host::{Answer, ApplyError, At, Error, FirstStart, Options, StateMachine, Status};
 use raftcore_log::{Folder, SimDisk};
 
@@ -82,7 +82,7 @@ impl Hosts {
     }
 
     pub(super) fn open_group(&mut self, host: u64, group: u64) {
-        self.engines.ask_in(group, host, Ask::Open(Box::new(List::default())));
+        self.engines.ask_in(group, host, Ask::open(Box::new(List::default())));
     }
 
     /// Stops the hosts, and returns copies of their disks. No write is lost.
@@ -101,7 +101,7 @@ impl Hosts {
 
     #[track_caller]
     fn read(&mut self, host: u64, group: u64) -> String {
-        let state = self.ask(host, group, Ask::Read(Vec::new()));
+        let state = self.ask(host, group, Ask::read(Vec::new()));
         let state = state.unwrap_or_else(|error| panic!("host {host}, group {group}: {error}"));
         String::from_utf8(state).unwrap()
     }
@@ -118,7 +118,7 @@ impl Hosts {
 
     pub(super) fn snapshot(&mut self, host: u64, group: u64) {
         self.read(host, group);
-        let call = self.engines.operate_in(group, host, OperationKind::Snapshot);
+        let call = self.engines.ask_in(group, host, Ask::Snapshot);
         self.engines.wait(call).unwrap();
     }
 
@@ -168,13 +168,12 @@ impl Lone {
     }
 
     pub(super) fn open(&mut self, group: u64) -> Result<(), Error> {
-        let machine = Box::new(List::default());
-        self.operate(group, OperationKind::Open { machine, members: None }).map(drop)
+        self.ask(group, Ask::open(Box::new(List::default()))).map(drop)
     }
 
-    pub(super) fn operate(&mut self, group: u64, kind: OperationKind) -> Answer {
+    pub(super) fn ask(&mut self, group: u64, what: Ask) -> Answer {
         let side = &mut self.0;
-        side.outside.operations.push(Operation::new(group, 1, Duration::MAX, kind));
+        side.outside.requests.push(Request { group, call: 1, deadline: Duration::MAX, what });
         let end = side.outside.now + CALL_TIMEOUT;
         loop {
             side.turn();

@@ -11,7 +11,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use raftcore_host::engine::{Ask, CommandKind, OperationKind};
+use raftcore_host::engine::{Ask, CommandKind};
 use raftcore_host::{
     Error, backup_stored_snapshot, inspect_survivor_on, recover_lost_quorum_on,
     recover_survivor_on, repair, restore_backups_on,
@@ -162,7 +162,7 @@ fn an_interrupted_snapshot_replacement_can_be_retried() {
     let operation = |disks: &Disks| {
         let mut lone = Lone::start(1, 2, &disks[&1])?;
         GROUPS.into_iter().try_for_each(|group| lone.open(group))?;
-        lone.operate(2, OperationKind::Snapshot).map(drop)
+        lone.ask(2, Ask::Snapshot).map(drop)
     };
     let mut hosts = written(2);
     // Write one more command, so that the commit index that covers "b" is stored on disk.
@@ -179,7 +179,7 @@ fn delete(disks: &Disks, founders: u64, group: u64) -> Result<(), Error> {
     disks.iter().try_for_each(|(&host, disk)| {
         let mut lone = Lone::start(host, founders, disk)?;
         GROUPS.into_iter().try_for_each(|group| lone.open(group))?;
-        lone.operate(group, OperationKind::Close { deletes: true }).map(drop)
+        lone.ask(group, Ask::CloseGroup { deletes: true }).map(drop)
     })
 }
 

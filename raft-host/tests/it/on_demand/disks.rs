@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, BackupSlot, OperationKind};
+use raftcore_host::engine::{Ask, BackupSlot};
 use raftcore_log::{Disk, SimDisk};
 
 use super::{Forgetful, KIB, ROW_BYTES, SNAPSHOT_BYTES, STATE, STUB};
@@ -113,7 +113,7 @@ fn the_log_grows_beside_a_whole_snapshot_for_which_no_second_one_would_fit() {
         let mut engines = with_state(1);
         leave_free(&engines, 1, free);
         let slot = BackupSlot::default();
-        let call = engines.operate(1, OperationKind::SnapshotFor(slot.clone()));
+        let call = engines.ask(1, Ask::SnapshotFor(slot.clone()));
         engines.wait(call).unwrap();
         overwrite(&mut engines, STATE / 4);
         assert_never_full(&engines, 1);
@@ -125,7 +125,7 @@ fn the_log_beside_an_awaited_whole_snapshot_may_use_most_of_the_free_space() {
     let mut engines = with_state(1);
     leave_free(&engines, 1, 2 * STATE);
     let slot = BackupSlot::default();
-    let call = engines.operate(1, OperationKind::SnapshotFor(slot.clone()));
+    let call = engines.ask(1, Ask::SnapshotFor(slot.clone()));
     engines.wait(call).unwrap();
     overwrite(&mut engines, STATE * 3 / 4);
     assert_never_full(&engines, 1);
@@ -195,13 +195,13 @@ fn a_full_leader_with_a_sent_snapshot_goes_on_when_some_space_is_freed() {
 #[test]
 fn the_whole_snapshot_of_a_quiet_group_gives_its_room_to_a_volatile_group() {
     let mut engines = with_state(1);
-    let opening = engines.ask_in(2, 1, Ask::Open(Probe::boxed(&Arc::default())));
+    let opening = engines.ask_in(2, 1, Ask::open(Probe::boxed(&Arc::default())));
     engines.wait(opening).unwrap();
     fill(&mut engines, 2, STATE / 2);
     // Two snapshots free the log, which else counts as used.
     for _ in 0..2 {
         write_in(&mut engines, 2, "a").unwrap();
-        let call = engines.operate_in(2, 1, OperationKind::Snapshot);
+        let call = engines.ask_in(2, 1, Ask::Snapshot);
         engines.wait(call).unwrap();
         engines.run(20 * ELECTION_TIMEOUT);
     }
@@ -220,7 +220,7 @@ fn a_member_joins_with_one_transfer_after_a_backup_of_a_quiet_group() {
     fill(&mut engines, 2, 2 * STATE);
     engines.run(20 * ELECTION_TIMEOUT);
     leave_free(&engines, 1, 4 * STATE);
-    let call = engines.operate_in(2, 1, OperationKind::Snapshot);
+    let call = engines.ask_in(2, 1, Ask::Snapshot);
     engines.wait(call).unwrap();
     engines.start(2);
     engines.add_member(1, 2);

@@ -7,7 +7,7 @@ use std::io::{self, Read, Write};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use raftcore_host::engine::{Ask, BackupSlot, CommandKind, OperationKind};
+use raftcore_host::engine::{Ask, BackupSlot, CommandKind};
 use raftcore_host::{Answer, ApplyError, At, Event, Options, StateMachine, check_backup};
 use raftcore_log::Disk;
 
@@ -63,13 +63,13 @@ fn count(engines: &Engines, host: u64, words: &str) -> usize {
 }
 
 fn snapshot(engines: &mut Engines, host: u64) -> Answer {
-    let call = engines.operate(host, OperationKind::Snapshot);
+    let call = engines.ask(host, Ask::Snapshot);
     engines.wait(call)
 }
 
 fn open(engines: &mut Engines, host: u64, machine: Box<dyn StateMachine>) -> Answer {
     engines.start_without_groups(host);
-    let call = engines.ask(host, Ask::Open(machine));
+    let call = engines.ask(host, Ask::open(machine));
     engines.wait(call)
 }
 
@@ -154,7 +154,7 @@ fn a_state_machine_without_persist_or_persisted_gets_whole_snapshots() {
 fn a_whole_snapshot_stays_until_the_log_has_grown_by_its_size() {
     let mut engines = with_state(1);
     let stubs = count(&engines, 1, STUB);
-    let calls = [(); 3].map(|()| engines.operate(1, OperationKind::Snapshot));
+    let calls = [(); 3].map(|()| engines.ask(1, Ask::Snapshot));
     calls.into_iter().for_each(|call| drop(engines.wait(call).unwrap()));
     overwrite(&mut engines, STATE - SNAPSHOT_BYTES);
     assert_eq!((engines.saves(1), count(&engines, 1, STUB)), (1, stubs));
@@ -215,13 +215,13 @@ fn no_stub_replaces_the_snapshot_of_a_backup_until_it_is_opened_or_abandoned() {
     for opens in [true, false] {
         engines.write(1, "a");
         let slot = BackupSlot::default();
-        let call = engines.operate(1, OperationKind::SnapshotFor(slot.clone()));
+        let call = engines.ask(1, Ask::SnapshotFor(slot.clone()));
         engines.wait(call).unwrap();
         let stubs = count(&engines, 1, STUB);
         overwrite(&mut engines, 3 * SNAPSHOT_BYTES);
         assert_eq!(count(&engines, 1, STUB), stubs);
         if opens {
-            let call = engines.operate(1, OperationKind::OpenSnapshot(slot.clone()));
+            let call = engines.ask(1, Ask::OpenSnapshot(slot.clone()));
             engines.wait(call).unwrap();
             engines.write(1, "b");
             assert_eq!(count(&engines, 1, STUB), stubs + 1);
@@ -302,7 +302,7 @@ fn a_host_without_the_option_replaces_its_stub_before_it_sends_a_snapshot() {
 fn old_releases_refuse_the_mark_until_a_whole_snapshot_is_stored_without_the_option() {
     let mut engines = with_state(3);
     let close = |engines: &mut Engines| {
-        let call = engines.operate(2, OperationKind::Close { deletes: false });
+        let call = engines.ask(2, Ask::CloseGroup { deletes: false });
         engines.wait(call).unwrap();
         engines.stop(2);
     };
@@ -332,7 +332,7 @@ fn a_skipped_command_stays_skipped_across_stubs_and_on_a_new_member() {
     engines.propose(1, "fail");
     engines.run_until(|engines| engines.status(1).failed_command.is_some());
     let failed = engines.status(1).failed_command.unwrap();
-    let skip = engines.operate(1, OperationKind::SkipCommand(failed));
+    let skip = engines.ask(1, Ask::SkipCommand(failed));
     engines.wait(skip).unwrap();
     engines.stop(1);
     engines.start(1);

@@ -5,7 +5,7 @@ use std::io::Read;
 use std::sync::Arc;
 
 use raftcore::Storage;
-use raftcore_host::engine::{BackupSlot, OperationKind, Reader};
+use raftcore_host::engine::{Ask, BackupSlot, Reader};
 use raftcore_host::testing::parts::Harness;
 use raftcore_host::{BackupInfo, StateMachine, backup_stored_snapshot, check_backup};
 use raftcore_log::{Folder, SimDisk};
@@ -55,13 +55,13 @@ impl Simulator {
     }
 
     fn take_step(&mut self, host: usize, call: BackupCall) {
-        let kind = match &call.stage {
-            Stage::Barrier => OperationKind::Read { reader: Reader::Index, min_index: None },
-            Stage::Snapshot(slot) => OperationKind::SnapshotFor(slot.clone()),
-            Stage::Open(slot) => OperationKind::OpenSnapshot(slot.clone()),
+        let what = match &call.stage {
+            Stage::Barrier => Ask::Read { reader: Reader::Index, min_index: None },
+            Stage::Snapshot(slot) => Ask::SnapshotFor(slot.clone()),
+            Stage::Open(slot) => Ask::OpenSnapshot(slot.clone()),
         };
         self.hosts[host].watches[call.group].on_backup();
-        self.begin(host, call.group, Call::Backup(call), kind);
+        self.ask(host, call.group, Call::Backup(call), what);
     }
 
     /// A backup takes several calls. Starts the next call of each backup whose previous call

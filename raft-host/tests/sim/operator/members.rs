@@ -1,6 +1,6 @@
 //! The operator's calls: membership changes, leadership transfers, and closing a host.
 
-use raftcore_host::engine::{Ask, OperationKind};
+use raftcore_host::engine::{Ask, CommandKind, add_member};
 use raftcore_host::testing::parts::address_text;
 use raftcore_host::{Answer, ErrorKind};
 use raftcore_log::PowerLoss;
@@ -90,7 +90,7 @@ impl Simulator {
             // A faulty leadership transfer could block writes until it times out. Use a long
             // timeout, so that such a fault makes the progress check fail.
             What::Transfer => (Ask::Transfer(*host as u64 + 1), 2 * usual),
-            What::Close => (Ask::Close, 2 * self.plan.timeout),
+            What::Close => (Ask::CloseHost, 2 * self.plan.timeout),
         };
         self.ask_within(timeout, at, order.group, Call::Order(order), ask);
     }
@@ -125,7 +125,8 @@ impl Simulator {
         let Some(at) = self.caller(group) else { return };
         trace!(self, "operator: adds host {} to group {} as a learner", new + 1, group + 1);
         let (host, address) = (new as u64 + 1, address_text(self.world.hosts[new].address));
-        self.begin(at, group, Call::Other, OperationKind::AddLearner { host, address });
+        let what = Ask::Propose(CommandKind::AddLearner, add_member(host, &address));
+        self.ask(at, group, Call::Other, what);
     }
 
     /// While `host` is switched off, a new member joins and becomes the leader. Then `host`

@@ -1,7 +1,7 @@
 //! Actions of the simulated operator: changing the application's version on the hosts, and handling
 //! a command that fails on every member.
 
-use raftcore_host::engine::{Ask, CommandKind, OperationKind};
+use raftcore_host::engine::{Ask, CommandKind};
 
 use crate::clients::Call;
 use crate::machine::FAILING_COMMAND;
@@ -52,16 +52,16 @@ impl Simulator {
 
     pub(super) fn ask_for_upgrade(&mut self, group: usize, host: usize) {
         trace!(self, "operator: asks {} to upgrade group {}", self.hosts[host], group + 1);
-        self.inquire(host, group, Call::Other, OperationKind::Upgrade);
+        self.inquire(host, group, Call::Other, Ask::Upgrade);
     }
 
     pub(super) fn verify(&mut self, group: usize, host: usize) {
-        self.inquire(host, group, Call::Verify, OperationKind::Verify);
+        self.inquire(host, group, Call::Verify, Ask::Verify);
     }
 
-    fn inquire(&mut self, host: usize, group: usize, call: Call, kind: OperationKind) {
+    fn inquire(&mut self, host: usize, group: usize, call: Call, what: Ask) {
         if self.world.is_up(host) {
-            self.begin(host, group, call, kind);
+            self.ask(host, group, call, what);
         }
     }
 
@@ -101,7 +101,7 @@ impl Simulator {
             let takes_calls = self.world.is_up(host) && self.engine_stop(host).is_none();
             if let Some(command) = failed.filter(|_| takes_calls) {
                 trace!(self, "operator: skips command {command} on {}", self.hosts[host]);
-                self.inquire(host, group, Call::Skip, OperationKind::SkipCommand(command));
+                self.inquire(host, group, Call::Skip, Ask::SkipCommand(command));
                 is_skipping = true;
             }
         }

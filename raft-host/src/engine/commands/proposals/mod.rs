@@ -18,7 +18,9 @@ use bytes::Bytes;
 
 use super::CALL_BYTES;
 use super::window::Window;
-use crate::engine::formats::command::{self, Kind, NEEDS_VERSION_TWO, Origin, Part, PartWriter};
+use crate::engine::formats::command::{
+    self, CommandKind, NEEDS_VERSION_TWO, Origin, Part, PartWriter,
+};
 use crate::engine::ids::{Caller, Endpoint};
 use crate::engine::outbox::Outbox;
 use crate::types::codec::Put;
@@ -38,7 +40,7 @@ const OVERTAKEN: &str = "the leader was not ready for this command, and took a l
 #[derive(Debug)]
 pub(crate) struct Proposal {
     pub(crate) caller: Caller,
-    pub(crate) kind: Kind,
+    pub(crate) kind: CommandKind,
     pub(crate) command: Vec<u8>,
     began: Duration,
     pub(crate) deadline: Duration,
@@ -54,7 +56,7 @@ pub(crate) struct Proposal {
 impl Proposal {
     pub(crate) const fn new(
         caller: Caller,
-        kind: Kind,
+        kind: CommandKind,
         command: Vec<u8>,
         began: Duration,
         deadline: Duration,
@@ -65,7 +67,7 @@ impl Proposal {
     /// Whether the command bypasses the queue and the window. An operator or a new client must get
     /// through an overload, and the host's own commands are few.
     pub(crate) const fn is_urgent(&self) -> bool {
-        use Kind::{InSession, Once, Plain, Upgrade, Verify};
+        use CommandKind::{InSession, Once, Plain, Upgrade, Verify};
         !matches!(self.kind, Plain | InSession | Once | Upgrade | Verify)
     }
 
@@ -247,7 +249,10 @@ impl Proposals {
     /// must not overtake it.
     fn may_send_next(&self) -> bool {
         let is_about_members = |proposal: &Proposal| {
-            matches!(proposal.kind, Kind::AddMember | Kind::AddLearner | Kind::RemoveMember)
+            matches!(
+                proposal.kind,
+                CommandKind::AddMember | CommandKind::AddLearner | CommandKind::RemoveMember
+            )
         };
         let mut in_flight = self.in_flight.iter().flat_map(|flight| &flight.calls);
         self.queue.front().is_some_and(|next| {
@@ -258,7 +263,7 @@ impl Proposals {
     }
 
     /// Whether a command of this kind is queued or in flight.
-    pub(crate) fn has(&self, kind: Kind) -> bool {
+    pub(crate) fn has(&self, kind: CommandKind) -> bool {
         let in_flight = self.in_flight.iter().flat_map(|flight| &flight.calls);
         self.queue.iter().chain(in_flight).any(|proposal| proposal.kind == kind)
     }
@@ -438,7 +443,7 @@ impl Proposals {
     /// removal has succeeded.
     pub(crate) fn answer_in_flight(
         &mut self,
-        kind: Kind,
+        kind: CommandKind,
         command: &[u8],
         answer: &Answer,
         out: &mut Outbox,
@@ -598,10 +603,14 @@ impl Proposals {
 }
 
 /// Whether a command is idempotent, so that it can be proposed again after an unknown outcome.
-const fn can_be_repeated(kind: Kind) -> bool {
+const fn can_be_repeated(kind: CommandKind) -> bool {
     matches!(
         kind,
-        Kind::InSession | Kind::Once | Kind::OpenSession | Kind::Register | Kind::Upgrade
+        CommandKind::InSession
+            | CommandKind::Once
+            | CommandKind::OpenSession
+            | CommandKind::Register
+            | CommandKind::Upgrade
     )
 }
 
@@ -613,7 +622,7 @@ mod tests {
     const SENDER: Endpoint = Endpoint { host: HostId(2), folder: FolderId(2) };
 
     fn proposal(call: u64) -> Proposal {
-        let kind = Kind::Plain;
+        let kind = CommandKind::Plain;
         let command = vec![call as u8];
         Proposal::new(Some(CallId(call)), kind, command, Duration::ZERO, Duration::from_secs(call))
     }
@@ -640,14 +649,14 @@ mod tests {
     #[test]
     fn a_membership_request_does_not_overtake_a_lost_earlier_request() {
         let mut proposals = Proposals::new(Origin(7));
-        proposals.push(Proposal { kind: Kind::RemoveMember, ..proposal(1) });
+        proposals.push(Proposal { kind: CommandKind::RemoveMember, ..proposal(1) });
         proposals.next_to_forward(5, Duration::ZERO).unwrap();
-        proposals.push(Proposal { kind: Kind::AddMember, ..proposal(2) });
+        proposals.push(Proposal { kind: CommandKind::AddMember, ..proposal(2) });
         assert_eq!(proposals.next_to_forward(6, Duration::ZERO), None);
         proposals.on_term_applied(6);
         let (_, _, calls) = proposals.next_part(Vec::new());
         let kinds: Vec<_> = calls.iter().map(|proposal| proposal.kind).collect();
-        assert_eq!(kinds, [Kind::RemoveMember, Kind::AddMember]);
+        assert_eq!(kinds, [CommandKind::RemoveMember, CommandKind::AddMember]);
     }
 
     #[test]
@@ -739,7 +748,7 @@ mod tests {
         for end in ends {
             let mut proposals = Proposals::new(Origin(7));
             let mut out = Outbox::default();
-            proposals.push(Proposal { kind: Kind::InSession, ..proposal(1) });
+            proposals.push(Proposal { kind: CommandKind::InSession, ..proposal(1) });
             proposals.next_to_forward(5, Duration::ZERO);
             proposals.on_snapshot(5, &mut out);
             end(&mut proposals, &mut out);
@@ -752,7 +761,7 @@ mod tests {
 
     #[test]
     fn in_flight_membership_change_is_not_retried_after_a_snapshot_is_restored() {
-        for kind in [Kind::AddMember, Kind::RemoveMember] {
+        for kind in [CommandKind::AddMember, CommandKind::RemoveMember] {
             let mut proposals = Proposals::new(Origin(7));
             let mut out = Outbox::default();
             proposals.push(Proposal { kind, ..proposal(1) });

@@ -9,7 +9,7 @@ use crate::engine::commands::proposals::Proposal;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
-use crate::engine::formats::command::{Command, Kind, Part};
+use crate::engine::formats::command::{Command, CommandKind, Part};
 use crate::engine::formats::decision::Decision;
 use crate::engine::formats::entry::Contents;
 use crate::engine::formats::frame::GroupFrame;
@@ -185,10 +185,10 @@ impl Running {
     /// request to remove a member only starts the removal. That call keeps waiting until the member
     /// is gone from the member table, or the leader refuses the removal.
     fn answer(&mut self, proposal: &Proposal, result: Answer, context: &mut Context) {
-        if proposal.kind == Kind::Timer {
+        if proposal.kind == CommandKind::Timer {
             self.on_timer_applied(context);
         }
-        if proposal.kind == Kind::RemoveMember
+        if proposal.kind == CommandKind::RemoveMember
             && self.applied.state.version >= Version::TWO
             && let Ok(Ok(number)) = result.as_deref().map(<[u8; 8]>::try_from)
         {

@@ -8,7 +8,7 @@ use super::Running;
 use super::snapshots::retry_pause;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
-use crate::engine::formats::command::Kind;
+use crate::engine::formats::command::CommandKind;
 use crate::engine::jobs::Work;
 
 /// A snapshot up to this size is read synchronously, which is cheaper than a background job.
@@ -80,7 +80,7 @@ impl Running {
     }
 
     pub(super) fn propose_later_entry(&mut self, context: &Context) {
-        if self.awaits_later_entry() && !self.calls.proposals.has(Kind::Register) {
+        if self.awaits_later_entry() && !self.calls.proposals.has(CommandKind::Register) {
             self.propose_registration(context);
         }
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::Running;
 use crate::engine::commands::proposals::Proposal;
 use crate::engine::context::Context;
-use crate::engine::formats::command::Kind;
+use crate::engine::formats::command::CommandKind;
 
 /// The longest time that the leader waits before it checks the state machine's deadline again. The
 /// deadline is a wall clock time, and the wall clocks may be adjusted during the wait.
@@ -64,9 +64,9 @@ impl Running {
         }
         if now >= self.deadline_timer.repeat_after {
             self.deadline_timer.repeat_after = now + context.tick();
-            if !self.calls.proposals.has(Kind::Timer) {
+            if !self.calls.proposals.has(CommandKind::Timer) {
                 let timeout = now.saturating_add(context.settings.options.timeout);
-                let entry = Proposal::new(None, Kind::Timer, Vec::new(), now, timeout);
+                let entry = Proposal::new(None, CommandKind::Timer, Vec::new(), now, timeout);
                 self.calls.proposals.push(entry);
             }
         }

@@ -12,7 +12,7 @@ use super::health::Contact;
 use crate::engine::commands::clock;
 use crate::engine::context::Context;
 use crate::engine::formats::Version;
-use crate::engine::formats::command::{self, Kind, Origin, PartWriter};
+use crate::engine::formats::command::{self, CommandKind, Origin, PartWriter};
 use crate::engine::formats::decision::Decision;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{FolderId, MemberId, Route};
@@ -300,7 +300,7 @@ impl Running {
         let entry = command::begin_entry(self.next_time(context), 0);
         let mut part = PartWriter::after(entry, Origin(context.random()), 1);
         for (member, folder) in bindings {
-            part.push(Kind::Register, &command::register(*member, *folder, None, None));
+            part.push(CommandKind::Register, &command::register(*member, *folder, None, None));
         }
         self.node.propose(part.finish()).is_ok()
     }

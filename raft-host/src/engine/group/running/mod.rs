@@ -66,7 +66,7 @@ use raftcore_log::GroupStorage;
 use crate::engine::commands::Calls;
 use crate::engine::commands::clock::GroupClock;
 use crate::engine::context::Context;
-use crate::engine::formats::command::Kind;
+use crate::engine::formats::command::CommandKind;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::formats::records::Founders;
 use crate::engine::ids::{Endpoint, GroupTag, HostId, MemberId, Route};
@@ -340,7 +340,7 @@ impl Running {
             let host = context.host().0.to_le_bytes();
             let answer = number_answer(own.0);
             self.calls.proposals.answer_in_flight(
-                Kind::RemoveMember,
+                CommandKind::RemoveMember,
                 &host,
                 &answer,
                 &mut context.out,

@@ -4,7 +4,7 @@ use super::Running;
 use crate::engine::commands::proposals::Proposal;
 use crate::engine::context::Context;
 use crate::engine::formats::Version;
-use crate::engine::formats::command::{Kind, register};
+use crate::engine::formats::command::{CommandKind, register};
 
 impl Running {
     /// A host normally registers on a tick. With `single_thread`, the first command arrives before
@@ -29,7 +29,7 @@ impl Running {
         if is_known
             || self.leader().is_none()
             || context.now() < self.timers.register_after
-            || self.calls.proposals.has(Kind::Register)
+            || self.calls.proposals.has(CommandKind::Register)
         {
             return;
         }
@@ -46,7 +46,7 @@ impl Running {
         let deadline = context.now().saturating_add(context.settings.options.timeout);
         self.calls.proposals.push(Proposal::new(
             None,
-            Kind::Register,
+            CommandKind::Register,
             command,
             context.now(),
             deadline,

@@ -9,7 +9,7 @@ use super::Running;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::Version;
-use crate::engine::formats::command::Kind;
+use crate::engine::formats::command::CommandKind;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::formats::repairs::{Failed, Repairs};
 use crate::engine::formats::report::{History, Report};
@@ -29,7 +29,7 @@ impl Running {
             is_caught_up: self.health.keeps_up(),
             machine_version: state.machine_version,
             has_old_release: state.version < Version::TWO && self.is_staying_in_version_one(),
-            has_proposed_verify: self.calls.proposals.has(Kind::Verify),
+            has_proposed_verify: self.calls.proposals.has(CommandKind::Verify),
             waits_for_machine: self.leader().is_some() && self.backlog.is_late,
             digests: &self.digests,
         }
