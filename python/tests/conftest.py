@@ -1,7 +1,5 @@
 """Shared test helpers: single-threaded Raft groups, a Python storage, and state machines."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

@@ -1,10 +1,7 @@
 """The clients' API. Each request in PROTOCOL.md's table has a function here."""
 
-from __future__ import annotations
-
 import re
 import sqlite3
-from typing import TYPE_CHECKING
 from urllib.parse import unquote_to_bytes
 
 import page
@@ -13,8 +10,7 @@ from codec import REQUEST_ID_MAX, Operation, Write
 from options import is_url, is_visible, node_id
 from requests import Refused, not_now, read_body
 
-if TYPE_CHECKING:
-    from node import Node
+lazy from node import Node
 
 READS = "GET", "HEAD"
 

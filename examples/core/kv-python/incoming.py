@@ -4,12 +4,10 @@ Nothing is trusted: the headers are checked first, then the frames, and the libr
 messages.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hmac
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 import raftcore
 import status
@@ -20,12 +18,9 @@ from options import is_url, node_id
 from raftcore import Message, MessageKind
 from requests import Refused, not_now, read_body
 
-if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
+lazy from node import Node
 
-    from node import Node
-
-    Door = Callable[[Node, web.Request], Awaitable[web.StreamResponse]]
+type Door = Callable[[Node, web.Request], Awaitable[web.StreamResponse]]
 
 # The message kinds that leaders and candidates send. They are accepted even from unknown nodes:
 # after downtime this node may not know the newest members, and one of them may be the leader.

@@ -4,11 +4,8 @@ Each membership change is applied to the Raft node once, before the SQLite trans
 the new membership.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
 
 from codec import NODE_ID_MAX, Change, Malformed, Member, Snapshot
 from raftcore import (
@@ -30,8 +27,7 @@ from raftcore import (
 )
 from requests import Refused
 
-if TYPE_CHECKING:
-    from node import Node
+lazy from node import Node
 
 Step = ConfChange | ConfChangeSingle
 

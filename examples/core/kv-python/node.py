@@ -3,8 +3,6 @@
 Everything runs in one event loop, except for disk writes, which have their own thread.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

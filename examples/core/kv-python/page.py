@@ -3,10 +3,7 @@
 This node fetches the other members' status for the browser.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import aiohttp
 import status
@@ -16,8 +13,7 @@ from membership import is_member
 from options import node_id
 from requests import Refused, not_now
 
-if TYPE_CHECKING:
-    from node import Node
+lazy from node import Node
 
 PATIENCE_SECONDS = 1.0
 NO_PAGE = b"Copy examples/core/kv-go/page.html from raftcore beside main.py, and restart.\n"

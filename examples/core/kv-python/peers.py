@@ -6,20 +6,16 @@ are sent together in the next one, so a slow peer gets larger batches. A snapsho
 separate request, so that heartbeats do not wait behind it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections import deque
-from typing import TYPE_CHECKING
 
 import aiohttp
 from aiohttp import web
 from codec import Member
 from streams import NOTHING, StreamReader, StreamWriter, framed
 
-if TYPE_CHECKING:
-    from node import Node
+lazy from node import Node
 
 log = logging.getLogger("kv-python")
 

@@ -5,14 +5,11 @@ sync, commits the Ready to disk, sends the remaining messages, answers client re
 the node.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import sqlite3
 import time
 from collections.abc import Iterable
-from typing import TYPE_CHECKING
 
 from codec import Malformed, Operation, Write
 from membership import apply_membership, is_removed, replace_removed_leader
@@ -28,8 +25,7 @@ from raftcore import (
 )
 from store import Store, is_temporary
 
-if TYPE_CHECKING:
-    from node import Node
+lazy from node import Node
 
 log = logging.getLogger("kv-python")
 

@@ -4,18 +4,14 @@ The library appends membership changes that remove the other members. These chan
 applied like any others.
 """
 
-from __future__ import annotations
-
 import logging
-from typing import TYPE_CHECKING
 
 import raftcore
 from membership import steps_of
 from raftcore import ConfChangeKind
 from store import NotOurs
 
-if TYPE_CHECKING:
-    from node import Node
+lazy from node import Node
 
 log = logging.getLogger("kv-python")
 

@@ -6,18 +6,14 @@ read index request is in flight share the next request. A thousand reads thus co
 heartbeats.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections import deque
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 from aiohttp import web
 
-if TYPE_CHECKING:
-    from node import Node
+lazy from node import Node
 
 ASK_AGAIN_TICKS = 3
 BODY_SECONDS = 120.0  # time limit for receiving a request body; snapshots take the longest

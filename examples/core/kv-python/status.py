@@ -1,18 +1,15 @@
 """GET /_/status: this node's status, as JSON. PROTOCOL.md describes the fields."""
 
-from __future__ import annotations
-
 import json
 import time
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import raftcore
 from aiohttp import web
 from membership import is_removed
 
-if TYPE_CHECKING:
-    from node import Node
-    from raftcore import ConfState, PeerStatus
+lazy from node import Node
+from raftcore import ConfState, PeerStatus
 
 
 def json_name(value: raftcore.Role | raftcore.ProgressState) -> str:

@@ -5,21 +5,17 @@ messages then costs one write instead of a request and a response. While there i
 messages are sent by POST.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging
 import struct
-from typing import TYPE_CHECKING
 
 import aiohttp
 import incoming
 from aiohttp import web
 from requests import Refused
 
-if TYPE_CHECKING:
-    from node import Node
+lazy from node import Node
 
 log = logging.getLogger("kv-python")
 
