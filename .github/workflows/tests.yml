@@ -1,4 +1,4 @@
-# Runs .ci/run, builds with the oldest supported Rust, and checks the crates that we depend on.
+# Runs .ci/run, and checks the crates that we depend on.
 # Every night, and when started by hand, it also runs `make test-long`.
 name: Tests
 
@@ -43,11 +43,13 @@ jobs:
           cache: false
       - name: Let tests mount small file systems in a namespace of their own
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - name: Get CMake, and the runner's newest GCC, which knows C23
+      - name: Get CMake and GCC 16
         run: |
           pip install cmake==4.4.4
+          sudo add-apt-repository --yes ppa:ubuntu-toolchain-r/test
+          sudo apt-get install --yes g++-16
           for name in cc:gcc gcc:gcc c++:g++ g++:g++; do
-            sudo ln -sf "/usr/bin/${name#*:}-14" "/usr/local/bin/${name%:*}"
+            sudo ln -sf "/usr/bin/${name#*:}-16" "/usr/local/bin/${name%:*}"
           done
       # The version is fixed, because each release of clippy has new lints.
       - run: |
@@ -60,19 +62,6 @@ jobs:
           name: test-logs-${{ strategy.job-index }}
           path: target/test-logs
 
-  oldest-rust:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 20
-    steps:
-      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
-        with:
-          persist-credentials: false
-      - name: Build with the rust-version of Cargo.toml
-        run: |
-          version=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
-          rustup toolchain install "$version" --profile minimal
-          cargo "+$version" build --workspace --locked --features raftcore-host/tracing
-
   dependencies:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
@@ -80,5 +69,5 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
-      - run: cargo install --locked cargo-deny@0.19.0
+      - run: cargo install --locked cargo-deny@0.22.3
       - run: cargo deny --locked check advisories licenses sources

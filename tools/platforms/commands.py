@@ -19,6 +19,10 @@ class Failed(Exception):
     """A command has failed. The message gives the reason, or the path of its log file."""
 
 
+class Skipped(Exception):
+    """This machine cannot get what a test needs. The message says what that is."""
+
+
 @contextmanager
 def stopping_at_exit() -> Iterator[None]:
     """Stops the child processes of all threads on exit, because Ctrl-C reaches only the main

@@ -5,10 +5,10 @@ import sys
 from dataclasses import dataclass
 from pathlib import Path
 
-from commands import Failed, check
+from commands import Failed, Skipped, check, run
 from platforms import HERE, TOOLS, Platform
 
-VERSION = "3.14"
+VERSION = "3.15"
 """The oldest Python that the package supports."""
 
 
@@ -45,7 +45,10 @@ class Interpreter:
             if not shutil.which("micromamba"):
                 raise Failed("micromamba is missing; it is needed to install Python")
             package = "python-freethreading" if self.is_free_threaded else "python"
-            check(["micromamba", "create", "--yes", "--platform", platform.conda,
-                   "--prefix", folder, "--channel", "conda-forge", f"{package}={VERSION}"],
-                  self.log, 20)
+            wanted = f"{package}={VERSION}"
+            if run(["micromamba", "create", "--yes", "--platform", platform.conda,
+                    "--prefix", folder, "--channel", "conda-forge", wanted], self.log, 20):
+                if "does not exist" in self.log.read_text(errors="replace"):
+                    raise Skipped(f"conda-forge has no {wanted} for {platform.conda}")
+                raise Failed(self.log)
         return python

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from commands import Failed, check, run, script
+from commands import Failed, Skipped, check, run, script
 from consumers import QUICKSTART, Consumers
 from interpreters import Interpreter
 from platforms import HERE, ROOT, TARGET, Platform
@@ -259,15 +259,18 @@ class Tests:
             yield Consumers(self.platform, Path(scratch), self.logs / kind)
 
     def attempt(self, *tests: Callable[[], None]) -> Result:
-        failed = []
+        failed, skipped = [], 0
         for test in tests:
             try:
                 test()
+            except Skipped as why:
+                skipped += 1
+                print(f"{self.platform.name:<14} {test.__name__} skipped: {why}", flush=True)
             except Failed as why:
                 failed.append(f"{test.__name__}: {why}")
         is_only_linked = not failed and not self.platform.runs_programs
         note = f"{len(tests)} linked, not run" if is_only_linked else ""
-        return Result(len(tests) - len(failed), failed, note=note)
+        return Result(len(tests) - len(failed) - skipped, failed, skipped, note)
 
     def check(self) -> Result:
         """Type-checks the library and its tests, for a platform whose tests only a real machine can

@@ -71,25 +71,11 @@ has_standard_library() { # target
     ls "$(rustc --print target-libdir --target "$1" 2>/dev/null)" 2>/dev/null | grep -q '^libstd-'
 }
 
-has_sources() {
-    [ -f "$(rustc --print sysroot 2>/dev/null)/lib/rustlib/src/rust/library/Cargo.lock" ]
-}
-
-# Makes `cargo` and `rustc` a toolchain that has the sources of the standard library. Fails if there
-# is none.
-use_rust_with_sources() {
-    has_sources && return
-    if ! [ -x "$tools/rust/bin/cargo" ]; then
-        command -v micromamba >/dev/null || return 1
-        (
-            flock 9
-            [ -x "$tools/rust/bin/cargo" ] ||
-                micromamba create --yes --quiet --prefix "$tools/rust" \
-                    --channel conda-forge rust=1.96.0 rust-src=1.96.0 >&2
-        ) 9>"$tools/lock" || return 1
-    fi
-    export PATH=$tools/rust/bin:$PATH
-    unset RUSTUP_TOOLCHAIN
+# Installs the sources of Rust's standard library, if they are missing.
+need_sources() {
+    [ -f "$(rustc --print sysroot)/lib/rustlib/src/rust/library/Cargo.lock" ] ||
+        flock "$tools/lock" rustup component add rust-src >&2 ||
+        fail "the sources of Rust's standard library are missing: rustup component add rust-src"
 }
 
 # If Rust's standard library is not installed for a target, sets `build_std` to the cargo options
@@ -97,8 +83,7 @@ use_rust_with_sources() {
 need_rust() { # target
     build_std=()
     has_standard_library "$1" && return
-    use_rust_with_sources ||
-        fail "Rust's standard library for $1 is missing: rustup target add $1"
+    need_sources
     # -Zbuild-std needs a nightly compiler, or RUSTC_BOOTSTRAP.
     export RUSTC_BOOTSTRAP=1
     build_std=(-Zbuild-std=std,panic_unwind,test)
