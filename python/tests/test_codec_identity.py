@@ -202,7 +202,7 @@ def test_a_codec_is_refused_if_its_decoded_value_is_equal_but_distinguishable(be
 
 def test_plain_values_round_trip_and_their_subclasses_are_refused():
     state = [LEAVES[int], LEAVES[float], LEAVES[Any], {"b": 1, "a": True}, {1.0}, -float("nan")]
-    assert observed(_decode(_encode_state(state)[0])) == observed(state)
+    assert observed(_decode(_encode_state(state))) == observed(state)
     for odd in (Text("a"), OrderedDict(), Counter(), defaultdict(int), deque(), bytearray()):
         with pytest.raises(TypeError, match=r"value\[0\]: .* is not a plain type"):
             _encode_state([odd])

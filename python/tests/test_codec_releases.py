@@ -37,7 +37,7 @@ def stored(codec, value, is_command):
         plain = codec._encode_checked(value, *flags)
     except TypeError:
         return None
-    return _decode(_encode_state(plain)[0])
+    return _decode(_encode_state(plain))
 
 
 @pytest.mark.parametrize("is_command", [True, False])

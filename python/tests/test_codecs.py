@@ -187,7 +187,7 @@ def test_data_stored_without_a_codec_is_readable_after_a_codec_is_added(tmp_path
 def test_old_values_decode_after_their_class_is_renamed_and_gains_a_field():
     fields = [(it.name, it.type) for it in dataclasses.fields(Item)]
     article = make_dataclass("Article", [*fields, ("unit", str, "kg")])
-    data, _ = _encode_state(Item(1), codec=CODEC)
+    data = _encode_state(Item(1), codec=CODEC)
     assert _decode(data, codec=MsgspecCodec(Item=article)) == article(1, Decimal("1.10"), 0.5)
 
 
@@ -229,7 +229,7 @@ def test_a_plain_state_keeps_its_bytes_and_is_not_searched(monkeypatch, index):
 
     monkeypatch.delattr("raftcore._host.typed.parts.parts")
     Plain().save_to(file := io.BytesIO())
-    assert file.getvalue() == _encode_state(state, 1, Plain._raftcore_codec)[0]
+    assert file.getvalue() == _encode_state(state, Plain._raftcore_codec)
 
 
 def test_a_custom_codec_that_duplicates_a_shared_object_logs_a_warning(caplog):
@@ -291,7 +291,7 @@ class Patch(pydantic.BaseModel):
 
 
 def round_trip(value, codec):
-    return _decode(_encode_state(value, codec=codec)[0], codec=codec)
+    return _decode(_encode_state(value, codec=codec), codec=codec)
 
 
 @pytest.mark.parametrize(

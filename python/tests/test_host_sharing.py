@@ -1,5 +1,5 @@
 """Tests of a state that refers to the same container more than once. Snapshots must preserve that
-sharing if all members run the current release."""
+sharing."""
 
 import copy
 import threading
@@ -48,8 +48,6 @@ def test_a_shared_container_stays_shared_on_a_member_restored_from_a_snapshot(tm
         one = first.group(jobs := kind())
         with start(2, on_event=events.append) as second:
             second.group(kind())
-            # Wait for several snapshots, so that the last one is taken after the group has switched
-            # to the newer format version.
             while sum(event.kind == "snapshot" for event in events) < 5:
                 assert len(jobs.queue) < 5000
                 jobs.add(len(jobs.queue))
@@ -62,7 +60,7 @@ def test_a_shared_container_stays_shared_on_a_member_restored_from_a_snapshot(tm
 
 
 @pytest.mark.parametrize("entries", [1, 2])
-def test_first_snapshot_preserves_two_references_to_one_container(tmp_path, caplog, entries):
+def test_first_snapshot_preserves_two_references_to_one_container(tmp_path, entries):
     def start(**options):
         return raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}, timeout=30, **options)
 
@@ -79,4 +77,3 @@ def test_first_snapshot_preserves_two_references_to_one_container(tmp_path, capl
         assert made.wait(60)
     with start() as host:
         assert host.group(Jobs()).read(lambda jobs: jobs.by_name["all"] is jobs.queue)
-    assert "stores copies" not in caplog.text

@@ -16,9 +16,7 @@ MARK = b"\xc1py1"
 
 
 def restored(state):
-    data, copied = _encode_state(state, 2)
-    assert copied is None
-    return _decode(data)
+    return _decode(_encode_state(state))
 
 
 @pytest.mark.parametrize("shared", [[], [1], {"done": False}, {1, (2, 3)}])
@@ -56,17 +54,9 @@ def test_a_shared_container_stays_shared_after_saving_and_restoring_the_state():
     assert other.jobs[0] is other.jobs[1]
 
 
-def test_encoding_in_format_1_duplicates_and_reports_a_list_used_twice():
-    shared = [1]
-    data, copied = _encode_state([[], shared, shared], 1)
-    assert data == MARK + b"\x93\x90\x91\x01\x91\x01"
-    assert copied is shared
-    assert _encode_state([[1], [1], (), ()], 1)[1] is None
-
-
 def test_only_a_snapshot_may_encode_a_repeated_list_as_a_reference():
     data = MARK + b"\x92\x90\xc7\x01\x05\x01"
-    assert _encode_state([[]] * 2, 2)[0] == data
+    assert _encode_state([[]] * 2) == data
     with pytest.raises(raft.DecodeError, match="reference"):
         _decode(data, 2)
 
@@ -91,7 +81,7 @@ def test_the_encoding_is_readable_by_hosts_of_format_version_1(size):
 )
 def test_a_tuple_has_the_shortest_header_before_its_items(size, header):
     expected = MARK + bytes.fromhex(f"9207{header}01") + b"\x02" * size
-    assert _encode_state([7, (2,) * size])[0] == expected
+    assert _encode_state([7, (2,) * size]) == expected
 
 
 def test_data_from_hosts_of_format_version_1_is_decoded():

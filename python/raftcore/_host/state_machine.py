@@ -71,13 +71,10 @@ class StateMachine:
         `restore_from`.
         """
         state = saved_state(self)
-        if self._raftcore_codec is not None:
+        if self._raftcore_codec is None:
+            file.write(_encode_state(state))
+        else:
             file.write(_encode_typed_state(self, state, self._raftcore_codec))
-            return
-        data, copied = _encode_state(state)
-        if copied is not None:
-            _warn_of_copy(self, copied)
-        file.write(data)
 
     def restore_from(self, file: BinaryIO) -> None:
         """Read the state that `save_to` wrote. Override it as an alternative to `restore`."""
@@ -288,37 +285,24 @@ def _warn_without_restore_from(machine: StateMachine, writer: str) -> None:
         )
 
 
-def _warn_of_copy(machine: StateMachine, container: object) -> None:
-    """Warn that the state refers to one container from several places. Version 1 of the snapshot
-    format cannot preserve such sharing, and stores a separate copy for each reference."""
-    logging.getLogger("raftcore").warning(
-        "the state of %s refers to one %s from several places, and this snapshot stores copies: "
-        "a member that restores the snapshot diverges when a command changes a copy. Start the "
-        'members that are down, and follow "Snapshots that copy shared containers" in the guide '
-        "(docs/src/upgrades.md)",
-        type(machine).__qualname__,
-        type(container).__name__,
-    )
-
-
 def _encode_typed_state(machine: StateMachine, state: object, codec: Codec) -> bytes:
     """Encode a state with a codec. Warn if an object that is referenced from several places has to
     be stored as separate copies."""
     # A state of plain values has the same bytes without the codec, and needs no slow search for
-    # shared objects. Format 2 keeps shared containers, as a codec always does.
+    # shared objects.
     with suppress(TypeError, ValueError):
-        return _encode_state(state, format_version=2)[0]
+        return _encode_state(state)
     if (copied := copied_part(state, is_kept_within=codec._checks_itself())) is not None:
         if codec._checks_itself():
             with suppress(TypeError):
-                return _encode_state(WholeState(state), codec=codec)[0]
+                return _encode_state(WholeState(state), codec=codec)
         log_warning(
             f"the state of {type(machine).__qualname__} has one {type(copied).__name__} inside a "
             "typed value and also elsewhere. Snapshots store it as separate copies, so a restored "
             "member diverges when a command changes the object. Keep it in one place, and refer to "
             "it by a key"
         )
-    return _encode_state(state, codec=codec)[0]
+    return _encode_state(state, codec=codec)
 
 
 _TIMERS = {"next_deadline", "on_deadline"}

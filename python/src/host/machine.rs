@@ -17,7 +17,7 @@ use super::context::{call_back, in_new_context};
 use super::guards::lock;
 use super::shared::Shared;
 use super::streams::{_SnapshotInput, _SnapshotOutput};
-use super::{digest_advice, plain, thread, wrong_thread};
+use super::{digest_advice, thread, wrong_thread};
 use crate::common::fork::ForkSafe;
 
 /// After a batch that took this long, a state machine waits for its [`Turn`].
@@ -248,18 +248,17 @@ impl Machine {
         writer: &'static str,
         freeze: impl for<'py> FnOnce(&Bound<'py, PyAny>) -> PyResult<Bound<'py, PyAny>>,
     ) -> Option<Frozen> {
-        let version = self.shared.format_version();
-        let frozen = attached(version, |py| match freeze(self.object.bind(py)) {
-            Ok(frozen) => Ok((!frozen.is_none()).then(|| ForkSafe::new(frozen.unbind()))),
+        let frozen = call_back(|py| match freeze(self.object.bind(py)) {
+            Ok(frozen) => (!frozen.is_none()).then(|| ForkSafe::new(frozen.unbind())),
             // An exception is only logged. The member keeps running, and does without a copy.
             Err(error) => {
                 report(py, self.group, &error);
-                Ok(None)
+                None
             }
         });
         let (write, group) = (frozen.ok()??, self.group);
         Some(Box::new(move |out| {
-            write_from(out, writer, group, version, |py| Ok(write.bind(py).clone()))
+            write_from(out, writer, group, |py| Ok(write.bind(py).clone()))
         }))
     }
 
@@ -268,10 +267,10 @@ impl Machine {
         &self,
         act: impl FnOnce(Python<'_>, &Bound<'_, PyAny>) -> PyResult<T>,
     ) -> io::Result<T> {
-        attached(self.shared.format_version(), |py| {
+        call_back(|py| {
             let result = act(py, self.object.bind(py));
             result.map_err(|error| io::Error::other(self.failed(py, error)))
-        })
+        })?
     }
 }
 
@@ -279,15 +278,6 @@ impl Machine {
 fn is_a(py: Python<'_>, error: &PyErr, class: &str) -> bool {
     let class = py.import("raftcore._errors").and_then(|errors| errors.getattr(class));
     class.is_ok_and(|class| error.is_instance(py, &class))
-}
-
-/// Runs a state machine callback with the GIL held. During the callback, values are encoded in
-/// `format_version`, the group's format version. Fails if the interpreter has shut down.
-fn attached<T>(
-    format_version: u32,
-    act: impl FnOnce(Python<'_>) -> io::Result<T>,
-) -> io::Result<T> {
-    plain::with_format_version(format_version, || call_back(act))?
 }
 
 impl Drop for Machine {
@@ -336,8 +326,7 @@ impl StateMachine for Machine {
             }
             Ok::<_, io::Error>(deadline)
         };
-        let version = self.shared.format_version();
-        let deadline = plain::with_format_version(version, || thread::attach(apply)?);
+        let deadline = thread::attach(apply).flatten();
         self.is_busy = took >= LONG_BATCH;
         match deadline {
             Ok(deadline) => self.deadline = deadline,
@@ -398,7 +387,7 @@ impl StateMachine for Machine {
     }
 
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
-        write_from(out, "write_snapshot", self.group, self.shared.format_version(), |py| {
+        write_from(out, "write_snapshot", self.group, |py| {
             self.object.bind(py).getattr("save_to")
         })
     }
@@ -470,7 +459,7 @@ impl StateMachine for Machine {
     }
 
     fn state_digest(&self) -> io::Result<Option<Vec<u8>>> {
-        attached(self.shared.format_version(), |py| {
+        call_back(|py| {
             let module = py.import("raftcore._host.digest");
             let digest = module.and_then(|it| it.call_method1("digest_of", (&*self.object,)));
             // A failure to compute the state's digest does not stop the member, so the exception is
@@ -478,7 +467,7 @@ impl StateMachine for Machine {
             digest
                 .and_then(|digest| digest.extract())
                 .map_err(|error| io::Error::other(report(py, self.group, &error)))
-        })
+        })?
     }
 
     fn freeze_digest(&self) -> Option<Frozen> {
@@ -524,16 +513,15 @@ fn write_from(
     out: &mut dyn Write,
     writer: &str,
     group: Option<u64>,
-    format_version: u32,
     write: impl FnOnce(Python<'_>) -> PyResult<Bound<'_, PyAny>>,
 ) -> io::Result<()> {
     _SnapshotOutput::lend(out, |file| {
-        attached(format_version, |py| {
+        call_back(|py| {
             let written = write(py).and_then(|write| {
                 py.import("raftcore._host.saving")?.call_method1(writer, (write, file))
             });
             written.map(drop).map_err(|error| io::Error::other(report(py, group, &error)))
-        })
+        })?
     })
 }
 

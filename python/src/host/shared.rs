@@ -13,7 +13,7 @@ use pyo3::prelude::*;
 use super::context::call_back;
 use super::guards::lock;
 use super::holders::Holder;
-use super::plain::{self, Values};
+use super::plain::Values;
 use super::wrong_thread;
 use crate::common::errors::plain as plain_error;
 use crate::common::fork::ForkSafe;
@@ -29,8 +29,7 @@ pub(super) struct Shared {
     /// reference can keep the application's open files from being flushed at exit. If any `Holder`
     /// still exists at exit, `let_python_clear_globals` makes Python release those files.
     holder: Mutex<Option<Holder>>,
-    /// The group's format version, which determines the encodings allowed in commands and
-    /// snapshots.
+    /// The group's format version, which determines the encodings allowed in commands.
     format_version: AtomicU32,
     /// Whether the host has called a method of the state machine.
     pub(super) is_used: AtomicBool,
@@ -87,7 +86,6 @@ impl Shared {
             let result = function.bind(py).call1((object.ok_or_else(closed)?,));
             self.values.encode(&result.inspect_err(|error| _ = wrong_thread::advise(py, error))?)
         };
-        let result = plain::with_format_version(self.format_version(), || call_back(read));
-        ForkSafe::new(result.unwrap_or_else(|ended| Err(ended.into())))
+        ForkSafe::new(call_back(read).unwrap_or_else(|ended| Err(ended.into())))
     }
 }

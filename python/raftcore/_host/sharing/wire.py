@@ -67,7 +67,7 @@ def parse(received: bytearray, limit: int | None) -> Any:
 
 
 def encode_value(value: object, codec: Codec | None) -> bytes:
-    return _encode_state(value, codec=codec)[0]
+    return _encode_state(value, codec=codec)
 
 
 def describe_error(error: BaseException) -> tuple[Any, ...]:

@@ -6,15 +6,11 @@
 //!
 //! A state machine's codec converts instances of application-defined classes to built-in values,
 //! which are written as the extension type `TYPED`.
-//!
-//! An old host that supports only format version 1 can read everything that this
-//! module writes, except the MessagePack extension types `REFERENCE` and `TYPED`.
 
 mod format;
 mod read;
 mod write;
 
-use std::cell::Cell;
 use std::sync::OnceLock;
 
 use pyo3::exceptions::PyTypeError;
@@ -30,22 +26,6 @@ use crate::common::buffer::into_bytes;
 /// The first host format version in which every member can decode all the encodings listed in
 /// [`Forms`].
 const ALL_FORMS_SINCE: u32 = 2;
-
-thread_local! {
-    /// The format version of the group whose state machine is running on this thread. Outside a
-    /// host, the default value selects the newest format. This is a thread-local because neither
-    /// the state machine nor the snapshot file can carry the version: an application may save a
-    /// copy of its state machine, or wrap the file in another object.
-    static FORMAT_VERSION: Cell<u32> = const { Cell::new(u32::MAX) };
-}
-
-/// Runs `act`, which calls a state machine, with this thread's `FORMAT_VERSION` set to `version`.
-pub(super) fn with_format_version<T>(version: u32, act: impl FnOnce() -> T) -> T {
-    let before = FORMAT_VERSION.replace(version);
-    let result = act();
-    FORMAT_VERSION.set(before);
-    result
-}
 
 /// Returns the contents of `value` if it is a `bytes` object that needs no encoding, because it
 /// does not start with the prefix `MARK`.
@@ -217,28 +197,14 @@ pub(crate) fn _encode<'py>(value: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyB
 }
 
 /// Encodes a state machine's state. The state may contain the same container twice, for example one
-/// list under two keys. The second occurrence is normally written as a reference to the first.
-/// In format version 1, which has no such references, it is written as a copy. If a `codec` is
-/// given, references are used in every format version.
-///
-/// Returns the bytes, and the first container that was copied, if any. The caller uses that
-/// container in a warning, because the copies are separate objects after a restore.
+/// list under two keys. The second occurrence is written as a reference to the first.
 #[pyfunction]
-#[pyo3(signature = (state, format_version=None, codec=None))]
-pub(crate) fn _encode_state<'py>(
-    state: &Bound<'py, PyAny>,
-    format_version: Option<u32>,
-    codec: Option<Bound<'py, PyAny>>,
-) -> PyResult<(Bound<'py, PyAny>, Option<Bound<'py, PyAny>>)> {
+#[pyo3(signature = (state, codec=None))]
+pub(crate) fn _encode_state<'py>(state: &Bound<'py, PyAny>, codec: Codec<'py>) -> Value<'py> {
     if raw(state).is_some() {
-        return Ok((state.clone(), None));
+        return Ok(state.clone());
     }
-    let version = format_version.unwrap_or_else(|| FORMAT_VERSION.get());
-    let has_references = version >= ALL_FORMS_SINCE || codec.is_some();
-    let sharing = if has_references { Sharing::Keep } else { Sharing::Notice };
-    let mut writer = Writer::new(sharing, codec);
-    let bytes = writer.marked(state)?;
-    Ok((into_bytes(state.py(), bytes)?, writer.first_copied))
+    into_bytes(state.py(), Writer::new(Sharing::Keep, codec).marked(state)?)
 }
 
 /// Decodes the output of `_encode` or `_encode_state`. With `format_version`, `data` is decoded as

@@ -36,7 +36,7 @@ impl Place {
 /// The encodings that a reader accepts.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Forms {
-    /// Accepts only the encodings that old hosts, with format version 1, can read in a command.
+    /// Accepts only what format version 1 allows in a command, so that logs replay alike.
     /// Three MessagePack features are refused: arrays used as map keys, timestamps, and
     /// fixed-length extension types (fixext).
     Version1,

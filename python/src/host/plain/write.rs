@@ -1,7 +1,6 @@
 //! Encodes Python values as MessagePack.
 
 use std::collections::HashMap;
-use std::collections::hash_map::Entry;
 use std::io::{self, Write};
 
 use pyo3::exceptions::{PyTypeError, PyValueError};
@@ -24,9 +23,6 @@ pub(super) enum Sharing {
     Ignore,
     /// Like `Ignore`, but also sort the items of each set by their encoded bytes.
     IgnoreAndSortSets,
-    /// Write a repeated container again in full, and remember the first such container in
-    /// `first_copied`. The caller can then warn about the copy.
-    Notice,
     /// Write a repeated container as a back-reference to its first occurrence. This also supports a
     /// container that contains itself.
     Keep,
@@ -48,16 +44,13 @@ pub(super) struct Writer<'py> {
     path: Vec<String>,
     /// Maps the address of each container written so far to its number, which back-references use.
     numbers: HashMap<usize, u64>,
-    /// The first container that occurred twice in the input and was therefore written twice. It is
-    /// recorded only if `sharing` is [`Sharing::Notice`].
-    pub(super) first_copied: Option<Bound<'py, PyAny>>,
 }
 
 impl<'py> Writer<'py> {
     pub(super) fn new(sharing: Sharing, codec: Codec<'py>) -> Self {
         let (path, numbers) = (Vec::new(), HashMap::new());
         let codec_options = CodecOptions::default();
-        Self { sharing, codec, codec_options, path, numbers, first_copied: None }
+        Self { sharing, codec, codec_options, path, numbers }
     }
 
     /// Encodes the prefix `MARK`, followed by the value.
@@ -130,17 +123,12 @@ impl<'py> Writer<'py> {
         let can_change = || {
             !value.is_exact_instance_of::<PyTuple>() && !value.is_exact_instance_of::<PyFrozenSet>()
         };
-        let is_counting = matches!(self.sharing, Sharing::Notice | Sharing::Keep);
-        if !is_counting || self.first_copied.is_some() || !can_change() {
+        if self.sharing != Sharing::Keep || !can_change() {
             return None;
         }
         let next = self.numbers.len() as u64;
-        match self.numbers.entry(value.as_ptr().addr()) {
-            Entry::Occupied(number) if self.sharing == Sharing::Keep => return Some(*number.get()),
-            Entry::Occupied(_) => self.first_copied = Some(value.clone()),
-            Entry::Vacant(place) => _ = place.insert(next),
-        }
-        None
+        let number = *self.numbers.entry(value.as_ptr().addr()).or_insert(next);
+        (number != next).then_some(number)
     }
 
     /// Writes a container, such as a list or dict. `depth` is the nesting depth of its items.
@@ -243,7 +231,7 @@ fn integer(value: &Bound<'_, PyInt>, out: &mut Vec<u8>) -> PyResult<()> {
 }
 
 /// Writes a MessagePack extension value. The header is written by hand, because `rmp` would choose
-/// the `fixext` encodings, which hosts of format version 1 cannot read.
+/// the `fixext` encodings. That would change the bytes of commands, which `propose_once` compares.
 ///
 /// The contents get no buffer of their own, because one tuple can hold the whole state.
 fn extension(
