@@ -179,26 +179,6 @@ async def test_a_command_in_a_session_is_applied_once(tmp_path):
 
 
 @run
-async def test_a_session_is_constructed_with_the_arguments_of_each_release(tmp_path):
-    async with host(tmp_path) as alone:
-        group = await alone.group(Jobs())
-        with raft.Host(tmp_path / "other", id=1, members={1: "127.0.0.1:0"}, timeout=50) as other:
-            blocking = other.group(Jobs()).session()
-            native = (await group.session())._native
-            of_0_1_1 = [
-                aio.Session(group, blocking),
-                aio.Session(group, native=blocking),
-                aio.Session(group=group, native=blocking),
-            ]
-            assert [await it.propose("a") for it in of_0_1_1] == [1, 2, 3]
-            # All handles share the session's command numbers, so no command counts as a retry.
-            assert blocking.propose("b") == 4
-            assert await of_0_1_1[0].repeat(4, "b") == 4
-        of_0_1_2 = [aio.Session(native), aio.Session(native=native)]
-        assert [await it.propose("a") for it in of_0_1_2] == [1, 2]
-
-
-@run
 async def test_pending_calls_do_not_block_the_event_loop(tmp_path):
     async with host(tmp_path, members={1: "127.0.0.1:0", 2: "127.0.0.1:1"}) as lonely:
         group = await lonely.group(Jobs())

@@ -117,17 +117,9 @@ def replicated[Object: ReplicatedObject, **Parameters, Result](
 class Session(Generic[_Machine_co]):
     """The asyncio version of `raftcore.Session`: retried commands are applied only once."""
 
-    def __init__(self, *args: Any, **kwargs: Any) -> None:
-        # `_native` is a session of the Rust extension whose methods return futures. Programs of
-        # 0.1.1 pass an `aio.Group` and a blocking session instead, by position or by name.
-        def current(native: Any) -> Any:
-            return native
-
-        def of_0_1_1(group: Group, native: Any) -> Any:
-            return native._with_futures(group._mailbox, group._loop.create_future)
-
-        form: Callable[..., Any] = of_0_1_1 if len(args) + len(kwargs) == 2 else current
-        self._native = form(*args, **kwargs)
+    def __init__(self, native: Any) -> None:
+        # A session of the Rust extension whose methods return futures.
+        self._native = native
 
     async def propose(self: Session[_Applies[_Command, _Result]], command: _Command) -> _Result:
         """Replicate a command, as `Group.propose` does."""

@@ -445,7 +445,6 @@ class Session(Generic[_Machine_co]):
     def repeat(
         self: Session[_Applies[_Command, _Result]], number: int, command: _Command
     ) -> _Result: ...
-    def _with_futures(self, mailbox: _Mailbox, create_future: Callable[[], object]) -> Any: ...
 
 @final
 class _Host:

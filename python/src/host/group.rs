@@ -466,10 +466,4 @@ impl Session {
     fn repeat(&self, number: &Bound<'_, PyAny>, command: &Bound<'_, PyAny>) -> Returned {
         self.send(command, Some(arguments::number("number", number)?))
     }
-
-    /// Returns a handle to the same session whose methods return futures instead of blocking.
-    fn _with_futures(&self, mailbox: &Bound<'_, _Mailbox>, create_future: Py<PyAny>) -> Self {
-        let caller = self.caller.with_futures(mailbox, create_future);
-        Self { session: self.session.clone(), caller }
-    }
 }
