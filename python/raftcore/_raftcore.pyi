@@ -105,7 +105,6 @@ __all__ = [
     "_decode",
     "_encode",
     "_encode_state",
-    "_inspect_folder",
     "_is_in_callback",
     "_numbered_names",
     "_plain_text",
@@ -121,7 +120,6 @@ __version__: Final[str]
 def _config_defaults() -> Config: ...
 def _numbered_names() -> dict[str, list[str]]: ...
 def _run_tool(words: list[str]) -> int: ...
-def _inspect_folder(path: str | PathLike[str], reads_snapshots: bool) -> str: ...
 
 @final
 class Position:

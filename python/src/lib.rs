@@ -50,8 +50,6 @@ mod _raftcore {
     #[pymodule_export]
     use crate::core::entry::{Entries, Entry};
     #[pymodule_export]
-    use crate::core::folder::_inspect_folder;
-    #[pymodule_export]
     use crate::core::invariants::_InvariantChecks;
     #[pymodule_export]
     use crate::core::message::Message;

@@ -271,29 +271,6 @@ def test_a_forked_child_cannot_use_the_storage_and_does_not_keep_it_locked(stora
 # write.
 
 
-def test_python_m_raftcore_lists_and_checks_a_folder(storage, path):
-    def run(*arguments):
-        command = [sys.executable, "-P", "-m", "raftcore", *arguments]
-        return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
-
-    result = run("list", str(path))
-    assert result.returncode == 1
-    assert result.stderr.startswith(f"raftcore: {path}: the folder is open elsewhere")
-    storage.append(entries(1, 43))
-    storage.create_snapshot(7, b"state")
-    storage.close()
-    (snapshot,) = path.glob("*.snapshot")
-    for command in ("list", "check"):
-        result = run(command, str(path))
-        assert (result.returncode, result.stderr) == (0, "")
-        assert result.stdout.splitlines()[-1].split()[:5] == ["1", "0", "0", "1", "42"]
-    snapshot.write_bytes(b"\xff" + snapshot.read_bytes()[1:])
-    assert run("list", str(path)).returncode == 0
-    result = run("check", str(path))
-    assert (result.returncode, "damaged" in result.stderr) == (1, True)
-    assert run("list").returncode == 2
-
-
 def last_batch(path):
     """Return the location of the last used sector of the log."""
     data = (path / "0000000001.log").read_bytes()

@@ -156,17 +156,3 @@ pub(crate) fn options(segment_bytes: u64, reserve_bytes: u64, memory_bytes: u64)
     options.memory_bytes = memory_bytes;
     options
 }
-
-/// Returns a text table of the groups in a data folder. No process may have the folder open.
-#[pyfunction]
-pub(crate) fn _inspect_folder(
-    py: Python<'_>,
-    path: PathBuf,
-    reads_snapshots: bool,
-) -> PyResult<String> {
-    let report = py.detach(|| raftcore_log::inspect(&path, reads_snapshots));
-    match report {
-        Ok(report) => Ok(report.to_string()),
-        Err(error) => Err(storage_in(py, error.into(), &path)),
-    }
-}
