@@ -116,24 +116,28 @@ class Database(raft.StateMachine):
         lambda group: group.propose("query"),
         lambda group: group.read(lambda machine: machine.save()),
         lambda group: group.snapshot(),
-        lambda group: group.read(lambda _: Noting.local.unset),
     ],
-    ids=["apply", "read", "save", "local"],
+    ids=["apply", "read", "save"],
 )
-def test_error_for_an_object_used_in_the_wrong_thread_suggests_single_thread_mode(tmp_path, call):
+def test_error_for_an_object_used_in_the_wrong_thread_names_the_cause(tmp_path, call):
     machine = Database()
     with raft.Host(tmp_path, **ALONE) as host:
         group = host.group(machine)
         group.propose("a")
-        with pytest.raises(Exception, match="single_thread=True"):
+        with pytest.raises(Exception, match="can only be used in that same thread"):
             call(group)
     machine.db.close()
 
 
-def test_an_error_unrelated_to_threads_has_no_advice_to_use_single_thread(tmp_path):
-    with raft.Host(tmp_path, **ALONE) as host, pytest.raises(ZeroDivisionError) as caught:
-        host.group(Noting([])).read(lambda _: 1 / 0)
-    assert not hasattr(caught.value, "__notes__")
+def test_an_exception_that_speaks_of_threads_arrives_unchanged(tmp_path):
+    class Forum(Noting):
+        def apply(self, command, at):
+            raise KeyError("both posts are in the same thread")
+
+    with raft.Host(tmp_path, **ALONE) as host, pytest.raises(raft.OutcomeUnknown) as caught:
+        host.group(Forum([])).propose(1)
+    assert "single_thread" not in str(caught.value)
+    assert not hasattr(caught.value.__cause__, "__notes__")
 
 
 DEEP = """

@@ -17,7 +17,7 @@ use super::context::{call_back, in_new_context};
 use super::guards::lock;
 use super::shared::Shared;
 use super::streams::{_SnapshotInput, _SnapshotOutput};
-use super::{digest_advice, thread, wrong_thread};
+use super::{digest_advice, thread};
 use crate::common::fork::ForkSafe;
 
 /// After a batch that took this long, a state machine waits for its [`Turn`].
@@ -540,7 +540,7 @@ fn in_python<'py>(
 
 /// Logs an exception from the state machine, and returns its message.
 fn report(py: Python<'_>, group: Option<u64>, error: &PyErr) -> String {
-    let text = wrong_thread::describe(py, error);
+    let text = error.to_string();
     // The host itself has caused this exception.
     if binding::is_digest_abandoned() {
         return text;

@@ -22,7 +22,6 @@ mod status;
 mod streams;
 mod thread;
 mod upgrade;
-mod wrong_thread;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

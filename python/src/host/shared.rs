@@ -14,7 +14,6 @@ use super::context::call_back;
 use super::guards::lock;
 use super::holders::Holder;
 use super::plain::Values;
-use super::wrong_thread;
 use crate::common::errors::plain as plain_error;
 use crate::common::fork::ForkSafe;
 
@@ -83,8 +82,7 @@ impl Shared {
                 let name = states.call_method1("describe_function", (function,))?.extract()?;
                 *lock(last_read) = name;
             }
-            let result = function.bind(py).call1((object.ok_or_else(closed)?,));
-            self.values.encode(&result.inspect_err(|error| _ = wrong_thread::advise(py, error))?)
+            self.values.encode(&function.bind(py).call1((object.ok_or_else(closed)?,))?)
         };
         ForkSafe::new(call_back(read).unwrap_or_else(|ended| Err(ended.into())))
     }
