@@ -46,8 +46,6 @@ def owners(socket_path, monkeypatch):
         if step == "is interrupted":
             signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
             return link.dup()
-        if step == "is old":
-            link.sendall(wire.frame((wire.describe_error(TypeError()), b"")))
         if step == "answers" or isinstance(step, Exception):
             error = None if step == "answers" else wire.describe_error(step)
             index = wire.parse(bytearray(request), None)[4:]
@@ -109,14 +107,11 @@ def awaited(path, name, *arguments, timeout=120):
         (WAIT, [NotAccepted(), "dies", OutcomeUnknown(), NotAccepted(), "answers"], 7),
         (WAIT, [OutcomeUnknown(), StoppedError()], StoppedError),
         (WAIT, ["dies", "dies for good"], NotAccepted),
-        (WAIT, ["is old"], UsageError),
         (STATUS, ["hangs"], NotAccepted),
         (UPGRADE, ["dies unready", "answers"], 7),
         (UPGRADE, ["dies"], OutcomeUnknown),
         (UPGRADE, ["hangs"], OutcomeUnknown),
         (UPGRADE, [NotAccepted()], NotAccepted),
-        (UPGRADE, ["is old"], UsageError),
-        (UPGRADE, [raft.DecodeError("no such call")], UsageError),
     ],
 )
 def test_outcome_is_true_for_all_attempts(owners, socket_path, run, call, steps, outcome):

@@ -88,7 +88,7 @@ class Connection:
 
         It runs the owner's migrations, so check the returned version. A failed trial arrives as a
         RuntimeError. If the call was sent and the owner has not answered in time, it raises
-        OutcomeUnknown, and may be repeated. An owner before 0.1.9 causes a UsageError.
+        OutcomeUnknown, and may be repeated.
         """
         return int(_run(UpgradeCall(self._client, timeout)))
 

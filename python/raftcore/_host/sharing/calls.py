@@ -156,19 +156,15 @@ class Call:
                 yield from self._connect(link)
             yield from self._send(link)
             self._in_doubt += 1
-            reply = yield from self._receive(link, None)
+            description, data, *_ = yield from self._receive(link, None)
         except BaseException:
             link.close()
             raise
         self._client.give_back(link)
-        return self._outcome(reply)
+        return wire.rebuild_error(description) if description else None, data
 
     def _request(self, timeout: float) -> tuple[Any, ...]:
         return self.name, self._key, self._data, timeout
-
-    def _outcome(self, reply: tuple[Any, ...]) -> tuple[Exception | None, bytes]:
-        description, data = reply
-        return wire.rebuild_error(description) if description else None, data
 
     def _connect(self, link: socket.socket) -> Steps:
         try:

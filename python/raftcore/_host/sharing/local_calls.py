@@ -3,7 +3,7 @@
 import operator
 from typing import Any
 
-from ..._errors import NotAccepted, OutcomeUnknown, UsageError
+from ..._errors import NotAccepted, OutcomeUnknown
 from .calls import Call, Client
 
 # A long wait is a series of short ones. Each takes a thread of the owner, which must be free soon
@@ -28,15 +28,6 @@ class LocalCall(Call):
         if self.name == "wait_for_newer":
             timeout = min(timeout, MAX_WAIT_SECONDS)
         return *super()._request(timeout), self._index
-
-    def _outcome(self, reply: tuple[Any, ...]) -> tuple[Exception | None, bytes]:
-        if reply[2:] != (self._index,):
-            call = "local" if self.name == "read" else self.name
-            raise UsageError(
-                f"the owner of {self._client.path} runs raftcore 0.1.6, which does not share "
-                f"`{call}`: restart the owner with this release"
-            )
-        return super()._outcome(reply[:2])
 
     def _true_error(self, error: Exception) -> Exception:
         if isinstance(error, OutcomeUnknown):

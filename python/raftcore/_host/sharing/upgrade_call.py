@@ -1,8 +1,8 @@
-"""The call `upgrade`, which an owner of release 0.1.8 or earlier does not know."""
+"""The call `upgrade`, whose outcome can stay unknown during a long trial."""
 
 from typing import Any
 
-from ..._errors import DecodeError, OutcomeUnknown, UsageError
+from ..._errors import OutcomeUnknown
 from .calls import Call, Client
 
 
@@ -11,17 +11,7 @@ class UpgradeCall(Call):
         super().__init__(client, "upgrade", None, None, timeout)
 
     def _request(self, timeout: float) -> tuple[Any, ...]:
-        # With a fifth item, an older owner refuses at once, and does not take this for a command.
         return *super()._request(timeout), 0
-
-    def _outcome(self, reply: tuple[Any, ...]) -> tuple[Exception | None, bytes]:
-        error, data = super()._outcome(reply[:2])
-        if not reply[2:] or isinstance(error, DecodeError):
-            error = UsageError(
-                f"the owner of {self._client.path} runs raftcore 0.1.8 or earlier, which does not "
-                "share `upgrade`: restart the owner with this release"
-            )
-        return error, data
 
     def _true_error(self, error: Exception) -> Exception:
         if not self._in_doubt or isinstance(error, OutcomeUnknown):

@@ -8,8 +8,7 @@ The owner sends GREETING. Then the client sends one request at a time, and waits
 Values are encoded separately, so that a reply tells the outcome even to a client without the codec.
 
 The request of a call that needs no quorum has an index as its fifth item, which the reply repeats.
-An owner of release 0.1.6 refuses such a request at once, in a reply without that item. The
-request of `upgrade` has a fifth item too, so that owners before 0.1.9 refuse it at once.
+The request of `upgrade` has a fifth item too, which is 0. Clients of 0.1.9 need the repetition.
 """
 
 from datetime import timedelta
