@@ -24,6 +24,13 @@ WAIT, STATUS, UPGRADE = ("wait_for_newer", 0), ("status",), ("upgrade",)
 LARGE = ("propose", bytes(4 << 20))
 REUSED = UsageError()
 REUSED.is_request_id_reused = True
+CLOSED = "this process cannot continue: the host is closed"
+FAILED = f"this process cannot continue: the state machine failed: KeyError: {CLOSED}"
+
+
+def of_0_1_9(error):
+    """The description of an error that an owner of 0.1.9 sends."""
+    return type(error).__name__, str(error), None, {}
 
 
 @pytest.fixture
@@ -46,8 +53,10 @@ def owners(socket_path, monkeypatch):
         if step == "is interrupted":
             signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
             return link.dup()
-        if step == "answers" or isinstance(step, Exception):
-            error = None if step == "answers" else wire.describe_error(step)
+        if step == "answers" or isinstance(step, Exception | tuple):
+            error = None if step == "answers" else step
+            if isinstance(step, Exception):
+                error = wire.describe_error(step)
             index = wire.parse(bytearray(request), None)[4:]
             link.sendall(wire.frame((error, b"7" if index else b"result", *index)))
 
@@ -93,6 +102,9 @@ def awaited(path, name, *arguments, timeout=120):
         (PROPOSE, [OutcomeUnknown()], OutcomeUnknown),
         (PROPOSE, [NotAccepted()], NotAccepted),
         (PROPOSE, ["is foreign"], UsageError),
+        (PROPOSE, [StoppedError(CLOSED)], StoppedError),
+        (PROPOSE, [of_0_1_9(StoppedError(CLOSED)), "answers"], b"result"),
+        (PROPOSE, [of_0_1_9(StoppedError(FAILED))], StoppedError),
         (LARGE, ["dies", "dies for good"], NotAccepted),
         (ONCE, ["dies", OutcomeUnknown(), "answers"], b"result"),
         (ONCE, ["dies", Rejected()], Rejected),
@@ -133,7 +145,7 @@ def test_absent_owner_is_awaited_until_the_timeout(socket_path, run):
 
 @pytest.mark.parametrize("run", [blocking, awaited])
 def test_call_without_a_quorum_never_has_an_unknown_outcome(owners, socket_path, run):
-    unknown = OutcomeUnknown("the outcome is unknown: the disk hangs")
+    unknown = of_0_1_9(OutcomeUnknown("the outcome is unknown: the disk hangs"))
     with owners(unknown), pytest.raises(NotAccepted, match=r"^not accepted: the disk hangs"):
         run(socket_path, *WAIT, timeout=0)
 
@@ -143,11 +155,15 @@ def reason_of(raised):
     return re.escape(str(raised.value).partition(": ")[2])
 
 
-def test_real_refusal_loses_its_prefix_when_the_outcome_is_unknown(owners, socket_path, tmp_path):
+@pytest.mark.parametrize("describe", [wire.describe_error, of_0_1_9])
+def test_real_refusal_loses_its_prefix_when_the_outcome_is_unknown(
+    owners, socket_path, tmp_path, describe
+):
     host = raft.Host(tmp_path, id=1, members=free_addresses(2))
     with host, pytest.raises(NotAccepted) as real:
         host.group(Gated()).propose(1, timeout=0.01)
-    with owners("dies", real.value), pytest.raises(OutcomeUnknown, match=f"id: {reason_of(real)}"):
+    refusal = describe(real.value)
+    with owners("dies", refusal), pytest.raises(OutcomeUnknown, match=f"id: {reason_of(real)}"):
         blocking(socket_path, *ONCE)
 
 
@@ -157,6 +173,44 @@ def test_real_unknown_outcome_loses_its_prefix_in_a_local_call(owners, socket_pa
         host.group(Gated()).propose("fail")
     with owners(real.value), pytest.raises(NotAccepted, match=f"^not accepted: {reason_of(real)}"):
         blocking(socket_path, *WAIT, timeout=0)
+
+
+class Quoting(Gated):
+    """Raises exceptions that have the words of raftcore's own."""
+
+    def apply(self, command, at):
+        raise KeyError(CLOSED)
+
+    def check(self):
+        raise OutcomeUnknown("the outcome is unknown: the bank has not answered")
+
+
+@pytest.fixture
+def quoting(socket_path, tmp_path):
+    host = raft.Host(tmp_path, id=1, members=free_addresses(1), first_start="found", timeout=120)
+    with host, raft.share(group := host.group(Quoting()), socket_path):
+        yield group
+
+
+def test_failure_that_speaks_of_a_closed_host_is_no_absent_owner(quoting, socket_path):
+    with pytest.raises(OutcomeUnknown):
+        quoting.propose(1)
+    with pytest.raises(StoppedError, match=f"KeyError: '{CLOSED}'"):
+        blocking(socket_path, *PROPOSE, timeout=10)
+
+
+def test_exception_of_a_read_keeps_its_whole_text(quoting, socket_path):
+    quoting.barrier()
+    whole = pytest.raises(NotAccepted, match="the outcome is unknown: the bank")
+    with raft.connect(socket_path) as client, whole:
+        client.local().read("check", timeout=0.5)
+
+
+def test_path_with_the_words_of_a_locked_folder_gets_no_advice(tmp_path):
+    (path := tmp_path / "the folder is open elsewhere").touch()
+    with pytest.raises(StoppedError, match=path.name) as caught:
+        raft.Host(path, id=1, members=free_addresses(1))
+    assert "Several workers" not in str(caught.value)
 
 
 def test_repetition_without_a_free_descriptor_is_unknown(owners, socket_path, monkeypatch):

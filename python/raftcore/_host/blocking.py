@@ -10,7 +10,7 @@ lazy import warnings
 lazy from os import PathLike
 lazy from typing import Literal, Self
 
-from .._errors import RaftError, StoppedError
+from .._errors import RaftError
 from .._functions import check_not_async
 from .exit import open_hosts
 from .imports import check_restores, warn_of_imports
@@ -170,16 +170,7 @@ class Host:
         self.id: int = id
         self._path = path
         self._native: _Host | None = None
-        try:
-            self._native = _Host(path, id, members, _receiver(id, on_event), given)
-        except StoppedError as error:
-            # These words come from raft-log/src/error.rs.
-            if "the folder is open elsewhere" in str(error):
-                error.args = (
-                    f"{error}. Only one process can open a host. To use it from others, see "
-                    '"Several workers in Python" in the guide (docs/src/host-workers.md)',
-                )
-            raise
+        self._native = _Host(path, id, members, _receiver(id, on_event), given)
         self._openings = Openings(self._native, snapshots_on_demand=snapshots_on_demand)
         open_hosts.add(self._native)
 

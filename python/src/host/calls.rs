@@ -78,7 +78,7 @@ pub(super) fn wait_for<T: Send + 'static>(
 /// Converts an error of the host to an exception.
 pub(super) fn raise(py: Python<'_>, error: &Error, shared: Option<&Shared>) -> PyErr {
     let text = error.to_string();
-    let name = match error.kind {
+    let raised = match error.kind {
         ErrorKind::Rejected => {
             let plain = Values::default();
             let values = shared.map_or(&plain, |shared| &shared.values);
@@ -86,23 +86,25 @@ pub(super) fn raise(py: Python<'_>, error: &Error, shared: Option<&Shared>) -> P
             return reason
                 .map_or_else(|error| error, |reason| exception(py, "Rejected", (reason,)));
         }
-        ErrorKind::Misuse if error.detail == Some(ErrorDetail::RequestIdReused) => {
-            // Raise a plain `UsageError`, and mark the reused request id with an attribute. A
-            // subclass would break existing applications that compare the exception's exact type.
-            let raised = exception(py, "UsageError", (text,));
-            return raised.value(py).setattr("is_request_id_reused", true).err().unwrap_or(raised);
+        ErrorKind::Misuse => exception(py, "UsageError", (text,)),
+        ErrorKind::NotAccepted => exception(py, "NotAccepted", (text, error.silent.clone())),
+        ErrorKind::OutcomeUnknown => exception(py, "OutcomeUnknown", (text, error.silent.clone())),
+        _ => exception(py, "StoppedError", (text,)),
+    };
+    if error.kind != ErrorKind::Misuse {
+        raised.set_cause(py, shared.and_then(|shared| shared.cause(py)));
+    }
+    // raftcore/_host/sharing/wire.py describes the private attributes.
+    let value = raised.value(py);
+    let marked = match (error.kind, error.detail) {
+        (ErrorKind::NotAccepted | ErrorKind::OutcomeUnknown, _) => {
+            value.setattr("_explanation", error.explanation())
         }
-        ErrorKind::Misuse => return exception(py, "UsageError", (text,)),
-        ErrorKind::NotAccepted => "NotAccepted",
-        ErrorKind::OutcomeUnknown => "OutcomeUnknown",
-        _ => "StoppedError",
+        (_, Some(ErrorDetail::RequestIdReused)) => value.setattr("is_request_id_reused", true),
+        (_, Some(ErrorDetail::HostClosed)) => value.setattr("_is_host_closed", true),
+        _ => Ok(()),
     };
-    let raised = match name {
-        "StoppedError" => exception(py, name, (text,)),
-        _ => exception(py, name, (text, error.silent.clone())),
-    };
-    raised.set_cause(py, shared.and_then(|shared| shared.cause(py)));
-    raised
+    marked.err().unwrap_or(raised)
 }
 
 /// Makes calls to the host on behalf of a `Group` or `Session` object.

@@ -28,7 +28,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use pyo3::prelude::*;
 use pyo3::types::PyDict;
-use raftcore_host::{Event, Host, Options, binding};
+use raftcore_host::{ErrorDetail, Event, Host, Options, binding};
 
 pub(crate) use self::backups::{_restore_backup, Restored};
 use self::calls::{raise, wait_for};
@@ -106,7 +106,13 @@ impl _Host {
         let on_event = ForkSafe::new((on_event, Holder::new()));
         all.on_event = Some(Arc::new(move |event: &Event| tell(&on_event.0, event)));
         let opened = wait_for(py, move || Host::open(path, &all))?;
-        let host = opened.map_err(|error| raise(py, &error, None))?;
+        let host = opened.map_err(|mut error| {
+            if error.detail == Some(ErrorDetail::FolderLocked) {
+                error.reason += ". Only one process can open a host. To use it from others, see \
+                    \"Several workers in Python\" in the guide (docs/src/host-workers.md)";
+            }
+            raise(py, &error, None)
+        })?;
         let address = host.address().to_owned();
         Ok(Self {
             process: this_process(),

@@ -52,8 +52,7 @@ impl Driver {
         // Dropping the driver runs the state machines' destructors. Ignore their panics, which the
         // panic hook reports.
         let _ = catch_unwind(AssertUnwindSafe(|| drop(driver)));
-        // python/raftcore/_host/sharing/calls.py retries a call if it finds "host is closed".
-        link.end(&Error::stopped(failure.unwrap_or_else(|| "the host is closed".to_owned())));
+        link.end(&failure.map_or_else(Error::host_closed, Error::stopped));
     }
 }
 

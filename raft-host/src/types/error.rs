@@ -40,6 +40,12 @@ pub enum ErrorDetail {
     /// With [`ErrorKind::Misuse`]: the request id of
     /// [`Group::propose_once`](crate::Group::propose_once) was already used for another command.
     RequestIdReused,
+    /// For the bindings: the application has closed the host.
+    #[doc(hidden)]
+    HostClosed,
+    /// For the bindings: another host or program has the data folder open.
+    #[doc(hidden)]
+    FolderLocked,
 }
 
 /// Why a call failed.
@@ -85,17 +91,31 @@ impl Error {
         Self::new(ErrorKind::CannotContinue, reason)
     }
 
+    pub(crate) fn host_closed() -> Self {
+        // Python's workers of 0.1.9 wait for the next owner if they find these words.
+        Self { detail: Some(ErrorDetail::HostClosed), ..Self::stopped("the host is closed") }
+    }
+
     pub(crate) fn rejected(rejection: Vec<u8>) -> Self {
         let reason = String::from_utf8_lossy(&rejection).into_owned();
         Self { rejection, ..Self::new(ErrorKind::Rejected, reason) }
+    }
+
+    /// For the bindings: the part of the message that follows the error's kind.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn explanation(&self) -> String {
+        if self.silent.is_empty() {
+            return self.reason.clone();
+        }
+        let hosts: Vec<String> = self.silent.iter().map(u64::to_string).collect();
+        format!("{}; no answer from host {}", self.reason, hosts.join(", "))
     }
 }
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // raft-cli/src/commands/members.rs and python/raftcore/_host/sharing/calls.py match the
-        // prefix "not accepted: ". local_calls.py beside the latter matches "the outcome is
-        // unknown: ".
+        // raft-cli/src/commands/members.rs matches the prefix "not accepted: ".
         f.write_str(match self.kind {
             ErrorKind::NotAccepted => "not accepted",
             ErrorKind::OutcomeUnknown => "the outcome is unknown",
@@ -103,16 +123,8 @@ impl fmt::Display for Error {
             ErrorKind::Rejected => "rejected",
             ErrorKind::Misuse => "wrong call",
         })?;
-        if !self.reason.is_empty() {
-            write!(f, ": {}", self.reason)?;
-        }
-        if !self.silent.is_empty() {
-            write!(f, "; no answer from host")?;
-            for (place, host) in self.silent.iter().enumerate() {
-                write!(f, "{} {host}", if place == 0 { "" } else { "," })?;
-            }
-        }
-        Ok(())
+        let colon = if self.reason.is_empty() { "" } else { ": " };
+        write!(f, "{colon}{}", self.explanation())
     }
 }
 
@@ -120,6 +132,8 @@ impl StdError for Error {}
 
 impl From<raftcore_log::Error> for Error {
     fn from(error: raftcore_log::Error) -> Self {
-        Self::stopped(error.to_string())
+        let is_locked = error.kind == raftcore_log::ErrorKind::Locked;
+        let detail = is_locked.then_some(ErrorDetail::FolderLocked);
+        Self { detail, ..Self::stopped(error.to_string()) }
     }
 }

@@ -19,7 +19,6 @@ from ..._errors import (
     NotAccepted,
     OutcomeUnknown,
     Rejected,
-    StoppedError,
     UsageError,
 )
 from ..native import _decode
@@ -107,8 +106,7 @@ class Call:
                     raise Rejected(self._decode(data, "rejected"))
                 if not isinstance(error, OutcomeUnknown):
                     self._in_doubt -= 1
-                    # These words come from raft-host/src/runtime/driver.rs.
-                    if isinstance(error, StoppedError) and "host is closed" in str(error):
+                    if hasattr(error, "_is_host_closed"):
                         error = self._without_owner(error)
                     elif not (isinstance(error, NotAccepted) and self.name == "wait_for_newer"):
                         raise self._true_error(error)
@@ -118,19 +116,18 @@ class Call:
             yield Wait(max(0, min(self.deadline, next_attempt) - now))
 
     def _without_owner(self, reason: Exception) -> NotAccepted:
-        return NotAccepted(
-            f"not accepted: no answer at {self._client.path} ({reason}): check that a process has "
-            "opened the host, shares the group at this path, and is not too busy"
+        return wire.not_accepted(
+            f"no answer at {self._client.path} ({reason}): check that a process has opened the "
+            "host, shares the group at this path, and is not too busy"
         )
 
     def _true_error(self, error: Exception) -> Exception:
         """Turn the error of the last attempt into that of the whole call."""
         if not self._in_doubt or self.name == "read" or isinstance(error, OutcomeUnknown):
             return error
-        # The removed prefix comes from raft-host/src/types/error.rs, or from `_without_owner`.
         unknown = OutcomeUnknown(
             "the outcome is unknown: the command was sent, so repeat it only if it has a request "
-            f"id: {str(error).removeprefix('not accepted: ')}",
+            f"id: {wire.explanation_of(error)}",
             getattr(error, "silent", ()),
         )
         unknown.__cause__ = error.__cause__

@@ -3,7 +3,8 @@
 import operator
 from typing import Any
 
-from ..._errors import NotAccepted, OutcomeUnknown
+from ..._errors import OutcomeUnknown
+from . import wire
 from .calls import Call, Client
 
 # A long wait is a series of short ones. Each takes a thread of the owner, which must be free soon
@@ -31,9 +32,7 @@ class LocalCall(Call):
 
     def _true_error(self, error: Exception) -> Exception:
         if isinstance(error, OutcomeUnknown):
-            # This prefix comes from raft-host/src/types/error.rs.
-            reason = str(error).removeprefix("the outcome is unknown: ")
-            return NotAccepted(f"not accepted: {reason}", error.silent)
+            return wire.not_accepted(wire.explanation_of(error), error.silent)
         return error
 
 

@@ -3,6 +3,7 @@
 from typing import Any
 
 from ..._errors import OutcomeUnknown
+from . import wire
 from .calls import Call, Client
 
 
@@ -19,5 +20,5 @@ class UpgradeCall(Call):
         return OutcomeUnknown(
             "the outcome is unknown: the upgrade was sent, and can still take effect after a long "
             "trial, so check `status().machine_version`, or repeat it with a longer timeout: "
-            + str(error).removeprefix("not accepted: ")
+            + wire.explanation_of(error)
         )

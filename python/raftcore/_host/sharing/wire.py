@@ -9,6 +9,10 @@ Values are encoded separately, so that a reply tells the outcome even to a clien
 
 The request of a call that needs no quorum has an index as its fifth item, which the reply repeats.
 The request of `upgrade` has a fifth item too, which is 0. Clients of 0.1.9 need the repetition.
+
+Two private attributes of an error travel with it, so that a client need not search its text, which
+may quote the application. `_explanation` is the text without the words that name the outcome.
+`_is_host_closed` says that the owner has closed its host.
 """
 
 from datetime import timedelta
@@ -39,6 +43,9 @@ _ERRORS: dict[str, type[Exception]] = {
         ValueError,
     )
 }
+_ATTRIBUTES = ("silent", "is_request_id_reused", "_explanation", "_is_host_closed")
+# This key among the attributes tells a client that it need not read the error's text.
+_IS_COMPLETE = "_is_complete"
 
 
 def frame(message: tuple[Any, ...]) -> bytes:
@@ -69,10 +76,21 @@ def encode_value(value: object, codec: Codec | None) -> bytes:
     return _encode_state(value, codec=codec)
 
 
+def not_accepted(explanation: str, silent: tuple[int, ...] = ()) -> _errors.NotAccepted:
+    error = _errors.NotAccepted(f"not accepted: {explanation}", silent)
+    vars(error)["_explanation"] = explanation
+    return error
+
+
+def explanation_of(error: BaseException) -> str:
+    return getattr(error, "_explanation", str(error))
+
+
 def describe_error(error: BaseException) -> tuple[Any, ...]:
     name = next((name for name, kind in _ERRORS.items() if isinstance(error, kind)), None)
-    kept = ("silent", "is_request_id_reused") if isinstance(error, _errors.RaftError) else ()
+    kept = _ATTRIBUTES if isinstance(error, _errors.RaftError) else ()
     attributes = {key: value for key, value in vars(error).items() if key in kept}
+    attributes[_IS_COMPLETE] = True
     text = str(error) if name else f"{type(error).__name__}: {error}"
     cause = repr(error.__cause__) if error.__cause__ else None
     return name, text.encode(errors="backslashreplace").decode(), cause, attributes
@@ -81,9 +99,24 @@ def describe_error(error: BaseException) -> tuple[Any, ...]:
 def rebuild_error(description: tuple[Any, ...]) -> Exception:
     name, text, cause, attributes = description
     error = _ERRORS.get(name, RuntimeError)(text)
+    if not attributes.pop(_IS_COMPLETE, False):
+        attributes |= _attributes_in_text(error)
     vars(error).update(attributes)
     error.__cause__ = RuntimeError(cause) if cause else None
     return error
+
+
+def _attributes_in_text(error: Exception) -> dict[str, Any]:
+    """Read the private attributes from the reply of an owner of 0.1.9, which sends only text."""
+    match error:
+        case _errors.NotAccepted():
+            return {"_explanation": str(error).removeprefix("not accepted: ")}
+        case _errors.OutcomeUnknown():
+            return {"_explanation": str(error).removeprefix("the outcome is unknown: ")}
+        case _errors.StoppedError(args=("this process cannot continue: the host is closed",)):
+            return {"_is_host_closed": True}
+        case _:
+            return {}
 
 
 def describe_status(status: GroupStatus) -> dict[str, Any]:
