@@ -98,10 +98,11 @@ class GuardedConnection(CursorOwner):
 
     def _on_statement(self) -> None:
         self._refusal = self._functions.failure = None
+        self._functions.is_failure_of_program = False
 
     def _on_error(self, error: BaseException, statement: str | None, *, is_prepared: bool) -> None:
         # A virtual table runs statements of its own, and may hide why they have failed.
-        is_program = self._refusal or (self._functions.failure or "").startswith(FAILED)
+        is_program = self._refusal or self._functions.is_failure_of_program
         self._note(error)
         self._note_end_by_read(error)
         self._explain(error)
@@ -147,11 +148,13 @@ class GuardedConnection(CursorOwner):
             refusal = self._functions.failure or INVALID_TEXT
         if refusal and errors.is_bad_statement(error):
             error.args = (refusal,)
+            errors.tag_refusal(error, refusal)
         if isinstance(self._functions.position, At):
             damage.append_cure(error, self._path)
         if self._functions.position is not None:
             return
-        if str(error).startswith(("cannot VACUUM", rules.NOT_MAIN, rules.OWN_TABLES)):
+        is_export = errors.refusal_of(error) in (rules.NOT_MAIN, rules.OWN_TABLES)
+        if is_export or str(error).startswith("cannot VACUUM"):
             error.args = (f"{error}: {rules.EXPORT}",)
         elif errors.code(error) == sqlite3.SQLITE_READONLY:
             error.args = (
@@ -273,7 +276,7 @@ class GuardedConnection(CursorOwner):
         except BaseException as error:
             self._explain(error)
             # The hint comes only here, because `apply` may put the text into a replicated result.
-            if isinstance(error, sqlite3.Error) and error.args == (rules.OWN_TABLES,):
+            if errors.refusal_of(error) == rules.OWN_TABLES:
                 error.args = (f"{error}: with ANALYZE, name a table, as in `ANALYZE stock`",)
             self._abandon()
             raise
@@ -297,8 +300,9 @@ class GuardedConnection(CursorOwner):
         """Raise Rejected for the parts of a definition that the authorizer is not asked about."""
         for name, sql in self._query("SELECT name, sql FROM sqlite_master WHERE sql NOT NULL"):
             if found := rules.NEEDS_OWN_TRANSACTION.search(sql):
-                # importing/checks.py looks for the quoted words.
-                raise Rejected(f"many commands share a transaction: remove {found[0].decode()}")
+                rejection = Rejected(f"{rules.SHARED_TRANSACTION}: remove {found[0].decode()}")
+                errors.tag_refusal(rejection, rules.SHARED_TRANSACTION)
+                raise rejection
             defaults = "SELECT dflt_value FROM pragma_table_xinfo(?) WHERE dflt_value NOT NULL"
             is_table = sql.startswith(b"CREATE TABLE")
             for (default,) in self._query(defaults, name.decode()) if is_table else ():

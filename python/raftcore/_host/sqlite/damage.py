@@ -14,6 +14,7 @@ _CURE = (
 )
 # SQLite does not say why it cannot open a file. The host advises no skip if it finds these words.
 _NOT_OPENED = "there are too many open files, or its folder is missing or cannot be written"
+_HAS_CURE = "_raftcore_has_cure"
 
 
 def is_reported_by(error: sqlite3.Error) -> bool:
@@ -28,11 +29,18 @@ def append_cure(error: BaseException, path: Path | str) -> None:
     """Append the cure to the text of an error that keeps a member from running. A skip would lose a
     command that may have been acknowledged. The host omits its own advice if it finds that
     warning."""
+    if hasattr(error, _HAS_CURE):
+        return
     is_damage = isinstance(error, sqlite3.Error) and is_reported_by(error)
-    if is_damage and errors.is_fault_of_machine(error) and _CURE not in str(error):
-        error.args = (f"{error}: {path} is damaged. Do not skip a command: {_CURE}",)
-    elif errors.code(error) == sqlite3.SQLITE_CANTOPEN and _NOT_OPENED not in str(error):
-        error.args = (f"{error}: {_NOT_OPENED}",)
+    if is_damage and errors.is_fault_of_machine(error):
+        _explain(error, f"{error}: {path} is damaged. Do not skip a command: {_CURE}")
+    elif errors.code(error) == sqlite3.SQLITE_CANTOPEN:
+        _explain(error, f"{error}: {_NOT_OPENED}")
+
+
+def _explain(error: BaseException, text: str) -> None:
+    error.args = (text,)
+    setattr(error, _HAS_CURE, True)
 
 
 @contextmanager
@@ -42,5 +50,5 @@ def naming_cure(path: Path | str) -> Generator[None]:
         yield
     except sqlite3.DatabaseError as error:
         if is_reported_by(error):
-            error.args = (with_cure(path, error),)
+            _explain(error, with_cure(path, error))
         raise

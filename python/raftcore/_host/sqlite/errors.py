@@ -27,6 +27,7 @@ _EXTENSION_TEXTS = (
 # If binding fails while another cursor is being read, `sqlite3` reports that cursor's SQLITE_ROW.
 _FAILED_ON_VALUE = (*_BAD_VALUE, sqlite3.SQLITE_ERROR, sqlite3.SQLITE_RANGE, sqlite3.SQLITE_ROW)
 _TAG = "_raftcore_is_bad_value"
+_REFUSAL = "_raftcore_refusal"
 _BAD_STATEMENT = (sqlite3.SQLITE_ERROR, sqlite3.SQLITE_AUTH, sqlite3.SQLITE_SCHEMA)
 _FAULT_OF_MACHINE = (
     sqlite3.SQLITE_IOERR,
@@ -82,6 +83,15 @@ def unwrapped(error: BaseException) -> BaseException:
 def statement_of(error: BaseException) -> str | None:
     """The statement whose start has failed because of a bad value."""
     return getattr(error, _TAG, None)
+
+
+def tag_refusal(error: BaseException, refusal: str) -> None:
+    setattr(error, _REFUSAL, refusal)
+
+
+def refusal_of(error: BaseException) -> str | None:
+    """The rule of raftcore that has caused this error."""
+    return getattr(error, _REFUSAL, None)
 
 
 def is_bad_statement(error: BaseException) -> bool:

@@ -46,6 +46,8 @@ class Functions:
         self.time_of_read: str | None = None
         # Why a function has raised. `sqlite3` discards the exception.
         self.failure: str | None = None
+        # Whether that function is one of the application's.
+        self.is_failure_of_program = False
         # Whether an upgrade is being tried, and which of the application's functions ended that.
         self.is_trial = False
         self.untried: str | None = None
@@ -81,6 +83,7 @@ class Functions:
                 return function(*arguments)
             except BaseException as error:
                 self.failure = f"{FAILED} {type(error).__name__}"
+                self.is_failure_of_program = True
                 raise
 
         return call
@@ -128,7 +131,7 @@ class Functions:
         return now.replace(tzinfo=None).isoformat(timespec="milliseconds")
 
     def _refuse(self, reason: str) -> ValueError:
-        self.failure = reason
+        self.failure, self.is_failure_of_program = reason, False
         return ValueError(reason)
 
     def _random(self) -> int:

@@ -13,7 +13,7 @@ from .connection import GuardedConnection, Observer
 # The row of `raft_migrations` with this number says that the second rules are in force.
 _SWITCH_ROW = 0
 
-CURE = (
+_CURE = (
     "; correct that script, and restart. But if another member has run it, keep the script, and "
     "give this member the same functions and SQLite"
 )
@@ -67,8 +67,11 @@ def run(db: GuardedConnection, number: int, script: str) -> None:
         db._commit(None)
     except (sqlite3.Error, Rejected) as error:
         is_machine = db._failure or errors.is_fault_of_machine(error)
-        cure = "" if is_machine else CURE
-        raise ValueError(f"migration {number} failed: {error}{cure}") from error
+        finding = f"migration {number} failed: {error}"
+        failure = ValueError(finding if is_machine else finding + _CURE)
+        # An import gives another cure.
+        vars(failure)["_raftcore_finding"] = finding
+        raise failure from error
 
 
 def try_on_empty_database(scripts: Sequence[str]) -> None:

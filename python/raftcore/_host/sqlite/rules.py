@@ -18,6 +18,7 @@ NO_TRANSACTION = (
 )
 NOT_MAIN = "temporary and attached databases are not replicated"
 OWN_TABLES = "the tables raft_mark and raft_migrations belong to raftcore"
+SHARED_TRANSACTION = "many commands share a transaction"
 
 NEEDS_OWN_TRANSACTION = re.compile(
     rb"\b(INITIALLY\s+DEFERRED|(CONFLICT\s+|OR\s+|RAISE\s*\(\s*)ROLLBACK)\b", re.IGNORECASE

@@ -41,8 +41,7 @@ def special_cure(error: BaseException) -> str | None:
     """Return the cure for an error that correct SQL can cause too."""
     if _ADDED_BY_SUBCLASS.search(str(error)):
         return "add it to `db` in your class's `__init__`"
-    # `_check_schema` in sqlite/connection.py quotes the refused words in its error.
-    if isinstance(error, Rejected) and rules.NEEDS_OWN_TRANSACTION.search(str(error).encode()):
+    if errors.refusal_of(error) == rules.SHARED_TRANSACTION:
         return "change those words, even in a comment or a string"
     return None
 

@@ -17,7 +17,7 @@ from ...backups import _replacing
 from ...blocking import Host
 from ...native import At
 from ...state_machine import StateMachine
-from .. import errors, migrations, rules
+from .. import errors, rules
 from ..connection import GuardedConnection
 from . import checks, original
 from .checks import Unsuitable
@@ -88,7 +88,7 @@ def _explaining(source: Path, backup: Path) -> Generator[None]:
         if error.__cause__ and errors.is_fault_of_machine(error.__cause__):
             raise OSError(f"{failed}: {error}: {cure}") from error
         if error.__cause__ and (special := checks.special_cure(error.__cause__)):
-            finding = str(error).removesuffix(migrations.CURE)
+            finding = getattr(error, "_raftcore_finding", error)
             raise ValueError(f"{failed}: {finding}; {special}") from error
         raise
     except (NotAccepted, OutcomeUnknown, StoppedError) as error:
