@@ -24,11 +24,11 @@ __all__ = ["MsgspecCodec"]
 #   2. the names of the unset fields of the pydantic models in the value
 #   3. None; release 0.1.3 put the fields that have their default here
 #   4. the value with all its types (see `exact`), or None
-#   5. the same, if it has parts that release 0.1.3 could not read in item 4
+#   5. the same, if it needs the classes of `Classes.extended`
 #
-# If item 4 or 5 is present, decoding uses nothing else. Release 0.1.3 ignores item 5, and release
-# 0.1.2 reads only items 0 to 2 (see `released.py`). A command that is too large with both forms has
-# only the exact one. If it is still too large, it has only items 0 to 2 where those are exact too.
+# If item 4 or 5 is present, decoding uses nothing else. For items 0 to 3, see `released.py`. A
+# command that is too large with both forms has only the exact one. If it is still too large, it has
+# only items 0 to 2 where those are exact too.
 
 
 class MsgspecCodec(Codec):

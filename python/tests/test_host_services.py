@@ -502,8 +502,7 @@ def test_async_callbacks_are_refused_but_an_async_event_callback_only_warns(host
             host.group(kind())
     with pytest.raises(TypeError, match=r"'work' .* `async def`"):
         host.group(Jobs()).lead(never)
-    # An earlier release accepted an `async def` function as `on_event`, so the host must only warn,
-    # and not raise.
+    # An `async def` function as `on_event` causes only a warning.
     raft.Host(tmp_path / "other", on_event=never, **ALONE).close()
     assert "'on_event' runs in a thread" in caplog.text
 

@@ -110,8 +110,8 @@ class Host:
 
     With `snapshots_on_demand`, a state machine with `persist` and `persisted` is saved only for a
     member that needs a snapshot, for a backup, and for `Group.snapshot`. The data folder then
-    cannot rebuild a lost database, and releases up to 0.1.8 refuse that database. Such a host
-    refuses a `raftcore.sqlite.Database` with UsageError.
+    cannot rebuild a lost database. Such a host refuses a `raftcore.sqlite.Database` with
+    UsageError.
 
     With `single_thread`, the same thread runs all state machines and read functions until the host
     closes. They can then share objects and use `threading.local`, but a slow call delays all

@@ -106,9 +106,8 @@ class Openings:
         try:
             for id, machine in machines.items():
                 # Reusing a state machine object is normally an error. It is just a warning if this
-                # call opens a single group for the first time. Applications written for earlier
-                # releases need this leniency: they open groups one by one, and may pass the same
-                # stateless object to each.
+                # call opens a single group for the first time: an application that opens groups
+                # one by one may pass the same stateless object to each.
                 is_strict = len(machines) > 1 or self._counts.get(id, 0) > 0
                 if _claim(id, machine, is_strict=is_strict):
                     claimed.append(machine)

@@ -203,8 +203,8 @@ def may_be_durable(machine: StateMachine) -> bool:
 
 def supported_version(machine: StateMachine) -> int:
     """Return the result of `machine.machine_version()`, or 1 if that is not a valid version. An
-    invalid version is tolerated because an application that predates this method may use the name
-    `machine_version` for something else."""
+    invalid version is tolerated because an application may use the name `machine_version` for
+    something else."""
     method: Any = machine.machine_version
     version = method() if callable(method) else None
     if not isinstance(version, int) or not 0 <= version < 2**32:
@@ -221,8 +221,8 @@ def supported_version(machine: StateMachine) -> int:
 
 def has_timers(machine: StateMachine) -> bool:
     """Whether the state machine defines both `next_deadline` and `on_deadline`. If it defines only
-    one, log a warning instead of raising. An application older than raftcore's timers may happen to
-    have an unrelated method called `on_deadline`, for example."""
+    one, log a warning instead of raising. An application may have an unrelated method called
+    `on_deadline`, for example."""
     kind, names = type(machine), ("next_deadline", "on_deadline")
     missing = [name for name in names if getattr(kind, name) is getattr(StateMachine, name)]
     if len(missing) == 1:
@@ -233,7 +233,7 @@ def has_timers(machine: StateMachine) -> bool:
 
 def has_freeze_digest(machine: StateMachine) -> bool:
     """Whether the host calls `freeze_digest`. If the method cannot work, log a warning instead of
-    raising: an application that predates it may have an unrelated method of that name."""
+    raising: an application may have an unrelated method of that name."""
     if not _defines_freeze_digest(machine):
         return False
     try:
@@ -269,8 +269,7 @@ def log_failure(error: BaseException, text: str = "the state machine failed") ->
 
 
 def log_warning(text: str) -> None:
-    """Log a warning about a misuse of the API. Do not raise, because earlier releases
-    accepted such use."""
+    """Log a warning about a misuse of the API."""
     logging.getLogger("raftcore").warning("%s", text)
 
 

@@ -351,8 +351,8 @@ impl StateMachine for Machine {
         self.deadline
     }
 
-    /// Released programs prune their timers in `next_deadline`, so all members must call it after
-    /// the same commands. An SQLite database refuses writes there, and is spared those calls.
+    /// A program may prune its timers in `next_deadline`, so all members must call it after the
+    /// same commands. An SQLite database refuses writes there, and is spared those calls.
     fn note_end_of_proposal(&mut self, index: u64) {
         if self.has_timers && !self.is_sqlite {
             self.proposal_ends.push(index);

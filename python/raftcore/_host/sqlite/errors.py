@@ -6,7 +6,7 @@ from .functions import INVALID_TEXT, LOCAL_TIME
 
 # With these codes, a command's values are at fault, on every member alike.
 _BAD_VALUE = (sqlite3.SQLITE_CONSTRAINT, sqlite3.SQLITE_MISMATCH, sqlite3.SQLITE_TOOBIG)
-# Replays need these texts to reject wherever they are raised, as in 0.1.5. The list never changes.
+# Replays need these texts to reject wherever they are raised. The list never changes.
 _RELEASED_TEXTS = (
     "malformed JSON",
     "integer overflow",

@@ -178,7 +178,7 @@ def _execute(db: GuardedConnection, number: int, script: str) -> None:
         elif broken := db._query('SELECT "table" FROM pragma_foreign_key_check LIMIT 1'):
             raise Rejected(f"it violates a foreign key of the table {broken[0][0].decode()}")
         db._query("INSERT INTO raft_migrations VALUES (?, ?)", number, " ".join(script.split()))
-    # Load a dump's statistics under the first rules too, unless 0.1.4 accepts the script.
+    # Load a dump's statistics under the first rules too. Other scripts must replay without that.
     if len(needed) < len(statements):
         db._reload_schema()
 

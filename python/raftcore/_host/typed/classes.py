@@ -27,8 +27,8 @@ _REBUILDING = threading.Lock()
 
 
 class Classes:
-    """The classes passed to the codec, and the classes in their field annotations. Release 0.1.3
-    finds the same ones, so more classes may be added only to `extended`."""
+    """The classes passed to the codec, and the classes in their field annotations. They decide
+    the bytes of a command, so more classes may be added only to `extended`."""
 
     def __init__(self, classes: tuple[type, ...], named: dict[str, type]) -> None:
         self.is_extended = False

@@ -1,7 +1,7 @@
 """Runs a decoded object's `__post_init__`, here called its hook, to create the attributes that were
 not stored.
 
-Earlier releases give an old value the attributes that were added to the hook since. Running the
+A stored value must get the attributes that were added to the hook since it was stored. Running the
 hook each time would repeat its checks, so this module looks up which attributes it assigns.
 """
 

@@ -1,5 +1,5 @@
-"""Writes and reads items 0 to 3 of an encoded value (see `codecs.py`), which only earlier releases
-need: members of 0.1.2 read nothing else, and 0.1.2 and 0.1.3 stored values with nothing else.
+"""Writes and reads items 0 to 3 of an encoded value (see `codecs.py`). 0.1.2 and 0.1.3 stored
+values with nothing else. They are still written, because the bytes of a command must not change.
 
 These items have the value in the annotated form, so reading them runs validators. Writing them
 checks that they give an equal value, which is also the check of a command in `propose`.
@@ -16,8 +16,7 @@ from .records import record_of, varying_default
 from .sorted_sets import with_sorted_sets
 from .unvalidated import accepted
 
-#: Stands in for items 0 to 2 if they would not give the value back. Release 0.1.2 then stops with
-#: "the class that only a later release of raftcore reads is not among those given".
+#: Stands in for items 0 to 2 if they would not give the value back. It names no class.
 UNREADABLE: tuple[Any, ...] = ("that only a later release of raftcore reads", None, {})
 
 
@@ -38,7 +37,7 @@ def write(name: str, value: object) -> list[Any]:
 
 
 def validated(kind: type, fields: Any, unset: dict[str, list[str]]) -> Any:
-    """Decode items 1 and 2 as release 0.1.2 does."""
+    """Decode items 1 and 2, and run the validators."""
     return _with_unset(from_plain(kind, fields), unset)
 
 

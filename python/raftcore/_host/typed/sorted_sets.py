@@ -90,7 +90,7 @@ def _sorted_dict(value: Any, plain: dict[Any, Any], record: Record | None) -> di
     if issubclass(value.__class__, dict):
         if len(value) != len(plain):
             return plain
-        # Keys keep their order of items, because 0.1.6 takes any other for an unknown field.
+        # Keys keep their order of items, because the bytes of a command must not change.
         return dict(
             zip(plain, map(_sorted, value.values(), plain.values(), strict=False), strict=True)
         )
