@@ -257,9 +257,7 @@ impl Machine {
             }
         });
         let (write, group) = (frozen.ok()??, self.group);
-        Some(Box::new(move |out| {
-            write_from(out, writer, group, |py| Ok(write.bind(py).clone()))
-        }))
+        Some(Box::new(move |out| write_from(out, writer, group, |py| Ok(write.bind(py).clone()))))
     }
 
     /// Runs `act` on the Python state machine. If `act` raises an exception, this member stops.
@@ -387,9 +385,7 @@ impl StateMachine for Machine {
     }
 
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
-        write_from(out, "write_snapshot", self.group, |py| {
-            self.object.bind(py).getattr("save_to")
-        })
+        write_from(out, "write_snapshot", self.group, |py| self.object.bind(py).getattr("save_to"))
     }
 
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
