@@ -20,8 +20,7 @@ ROOT = Path(__file__).resolve().parent.parent
 COLUMNS = 100
 LINES = 800
 LINES_OF = {"README.md": 200, "ARCHITECTURE.md": 200}
-GENERATED = {"include/raftcore.h", "include/raftcore_host.h",
-             "raft-ffi/tests/c/first_release/raftcore.h"}
+GENERATED = {"include/raftcore.h", "include/raftcore_host.h"}
 CODE = {".rs", ".c", ".h", ".hpp", ".py", ".go", ".sh"}
 PROSE = {".md"}
 # Generated or third-party files, whose formatting is not checked.

@@ -10,12 +10,7 @@ static void header_and_library_versions_match(void)
     snprintf(text, sizeof text, "%u.%u.%u", library / 1000000, library / 1000 % 1000,
              library % 1000);
     CHECK(strcmp(raftcore_version(), text) == 0);
-#ifdef OLDER_HEADER
-    CHECK(library > header);
-    CHECK_EQ(library / 1000000, RAFTCORE_VERSION_MAJOR);
-#else
     CHECK_EQ(library, header);
-#endif
     CHECK(strcmp(raftcore_status_text(RAFTCORE_OK), "success") == 0);
     CHECK(strcmp(raftcore_status_text(-12345), "unknown status") == 0);
 }

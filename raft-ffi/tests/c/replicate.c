@@ -28,8 +28,7 @@ static void a_ready_describes_itself(struct cluster *cluster)
     CHECK_EQ(raftcore_node_has_ready(leader->node), 1);
     OK(raftcore_node_ready(leader->node, &ready, &error));
     CHECK_EQ(raftcore_node_has_ready(leader->node), 0);
-    /* The library's struct is larger than this test's if the test is built with an older header. */
-    CHECK(ready->struct_size >= sizeof *ready);
+    CHECK_EQ(ready->struct_size, sizeof *ready);
     CHECK_EQ(ready->entries.count, 1);
     CHECK_EQ(ready->entries.stride, sizeof(raftcore_entry));
     CHECK(slice_is(raftcore_entry_at(&ready->entries, 0)->data, "f"));
