@@ -32,8 +32,8 @@ type strictJSON struct{}
 func (strictJSON) Marshal(value any) ([]byte, error) { return json.Marshal(value) }
 
 // commandJSON is the codec for commands. It is like strictJSON, but omits zero fields. Do not use
-// it for results. Members compare their results byte by byte, and earlier raftcore releases include
-// zero fields, so omitting those fields would make equal results look different.
+// it for results. They are replicated state, which members store and compare byte by byte, so their
+// encoding must never change.
 type commandJSON struct{ strictJSON }
 
 func (commandJSON) Marshal(value any) ([]byte, error) {

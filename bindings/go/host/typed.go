@@ -97,16 +97,6 @@ func (g *TypedGroup[M, C, R]) ProposeOnce(ctx context.Context, id string, comman
 func (g *TypedGroup[M, C, R]) ProposeOnceAsync(ctx context.Context, id string,
 	command C) *Pending[R] {
 	return g.values.send(command, func(data []byte) *capi.Call {
-		if _, isJSON := g.values.commands.(commandJSON); isJSON {
-			// This release omits zero-valued fields from a command's JSON, but earlier releases
-			// include them. A member on an earlier release may already have proposed this command
-			// with the same request id. Pass both encodings, or the retry would look like a
-			// different command that reuses the id.
-			earlier, err := g.values.codec.Marshal(&command)
-			if err == nil && !bytes.Equal(earlier, data) {
-				return g.group.ProposeOnceInEitherForm(ctx, id, data, earlier)
-			}
-		}
 		return g.group.ProposeOnce(ctx, id, data)
 	})
 }

@@ -31,10 +31,20 @@ func TestAnOlderMemberAcceptsACommandWhoseNewFieldIsZero(t *testing.T) {
 	fails(t, err, ErrOutcomeUnknown, `unknown field "limit"`)
 }
 
-func TestDeduplicationIgnoresFieldsWithZeroValues(t *testing.T) {
+func TestARequestIDThatWasStoredWithZeroFieldsIsRefusedAndNotAppliedAgain(t *testing.T) {
 	t.Parallel()
 	group := openTyped(t, newBank())
 	answer, err := group.Group.ProposeOnce(t.Context(), "id", []byte(`{"Account":"","Amount":1}`))
+	returns(t, "1")(string(answer), err)
+	_, err = group.ProposeOnce(t.Context(), "id", deposit{Amount: 1})
+	fails(t, err, ErrRequestIDReused, "")
+	returns(t, 2.0)(group.ProposeOnce(t.Context(), "new", deposit{Amount: 1}))
+}
+
+func TestDeduplicationIgnoresFieldsWithZeroValues(t *testing.T) {
+	t.Parallel()
+	group := openTyped(t, newBank())
+	answer, err := group.Group.ProposeOnce(t.Context(), "id", []byte(`{"Amount":1}`))
 	returns(t, "1")(string(answer), err)
 	returns(t, 1.0)(group.ProposeOnce(t.Context(), "id", deposit{Amount: 1}))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

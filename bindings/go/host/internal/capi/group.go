@@ -194,50 +194,10 @@ func (g *Group) Propose(ctx context.Context, command []byte) *Call {
 
 // ProposeOnce replicates a command that is applied only once per request id.
 func (g *Group) ProposeOnce(ctx context.Context, id string, command []byte) *Call {
-	return g.proposeOnce(ctx, id, command, nil)
-}
-
-func (g *Group) proposeOnce(ctx context.Context, id string, command []byte,
-	then func(*Answer)) *Call {
-	return g.host.start(ctx, then, g.ifOpen(func(slot *C.rh_slot) C.int32_t {
+	return g.start(ctx, func(slot *C.rh_slot) C.int32_t {
 		return C.rh_propose_once(g.pointer, (*C.uint8_t)(unsafe.StringData(id)), C.size_t(len(id)),
 			bytes(command), C.size_t(len(command)), milliseconds(ctx), slot)
-	}))
-}
-
-// ProposeOnceInEitherForm is like ProposeOnce. If the request id was already used with different
-// bytes, it retries with `other`, an alternative encoding of the same command.
-func (g *Group) ProposeOnceInEitherForm(ctx context.Context, id string, command,
-	other []byte) *Call {
-	both := &Call{}
-	repeat := func() {
-		// Retry with the other encoding. To the caller, both attempts are one call that has already
-		// started. Cancelling ctx does not withdraw a started proposal, so it must not prevent the
-		// retry either. The deadline of ctx still applies.
-		later := context.WithoutCancel(ctx)
-		if deadline, ok := ctx.Deadline(); ok {
-			var cancel func()
-			later, cancel = context.WithDeadline(later, deadline)
-			defer cancel()
-		}
-		second := g.ProposeOnce(later, id, other)
-		<-second.Done()
-		both.answer = second.answer
-		both.finish()
-	}
-	first := g.proposeOnce(ctx, id, command, func(answer *Answer) {
-		failed, ok := answer.Err.(*Error)
-		if ok && failed.Status == StatusMisuse && failed.Detail == DetailRequestIDReused {
-			go repeat()
-			return
-		}
-		both.answer = *answer
-		both.finish()
 	})
-	if hasBegun := first.onAnswer != nil; !hasBegun {
-		return first
-	}
-	return both
 }
 
 // Locality selects whether a read is local, and the minimum index for a local read. It mirrors the
