@@ -68,6 +68,19 @@ func TestWaitCanBeRepeatedAfterItsContextEnds(t *testing.T) {
 	}
 }
 
+func TestACancelledReadIsNotAccepted(t *testing.T) {
+	machine := &list{}
+	group, release := held(t, machine, machine)
+	defer release()
+	ctx, cancel := context.WithCancel(t.Context())
+	call := group.ReadAsync(ctx, nil)
+	cancel()
+	_, err := call.Wait(ctx)
+	if !errors.Is(err, ErrNotAccepted) || !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want ErrNotAccepted and context.Canceled", err)
+	}
+}
+
 // lateContext has a deadline, but its Done channel is not closed when the deadline passes. A call
 // with this context therefore always returns the host's own timeout error.
 type lateContext struct {

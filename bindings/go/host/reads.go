@@ -24,14 +24,7 @@ func (g *Group) ReadAsync(ctx context.Context, query []byte) *Pending[[]byte] {
 	if g.noQuerier != nil && len(query) > 0 {
 		g.noQuerier.log()
 	}
-	call := g.group.Read(ctx, g.locality, query)
-	// If its context ends first, a call marked ReadOnly fails with ErrNotAccepted, and any other
-	// call with ErrOutcomeUnknown. Mark only local reads. A linearizable Read changes no state
-	// either, but existing callers expect ErrOutcomeUnknown from it.
-	if g.locality.IsLocal {
-		call.ReadOnly()
-	}
-	return withData(call)
+	return withData(g.group.Read(ctx, g.locality, query).ReadOnly())
 }
 
 // queryWarning logs a warning the first time that Read passes a query to a state machine that is
