@@ -18,13 +18,13 @@ const SIZE_MAX: usize = 4096;
 pub(crate) unsafe trait Growing: Copy {
     /// The struct's name in the C header.
     const NAME: &'static str;
-    /// The struct's size in the library's first release, in bytes. Once fields are added, set this
-    /// to the offset of the first added field.
+    /// The struct's original size, in bytes. Once fields are added, set this to the offset
+    /// of the first added field.
     const FIRST_SIZE: usize = size_of::<Self>();
 }
 
-/// Implements `Growing` for C structs that later releases may extend. If a struct has gained fields
-/// since its first release, `since` names the first of the added fields.
+/// Implements `Growing` for C structs that later releases may extend. If a struct has gained
+/// fields, `since` names the first of the added fields.
 macro_rules! sized {
     ($($name:ident $(since $field:ident)?),+ $(,)?) => {
         $(
@@ -165,7 +165,7 @@ mod tests {
     use super::*;
     use crate::abi::status::RAFTCORE_OK;
 
-    /// A test struct with two fields, of which the first release had only one.
+    /// A test struct with two fields, of which the second was added later.
     #[repr(C)]
     #[derive(Clone, Copy, PartialEq, Debug)]
     struct grown {

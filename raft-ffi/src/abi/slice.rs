@@ -168,8 +168,8 @@ pub(crate) unsafe trait Element: Copy {
     /// Default values for the fields that are missing if the application was built with an older
     /// header.
     const EMPTY: Self;
-    /// The element's size in the library's first release, in bytes. Once fields are added, set this
-    /// to the offset of the first added field.
+    /// The element's original size, in bytes. Once fields are added, set this to the offset
+    /// of the first added field.
     const FIRST_SIZE: usize = size_of::<Self>();
 }
 
@@ -438,7 +438,7 @@ mod tests {
         assert!(unsafe { copy_many(huge.as_ptr(), 2, "it") }.is_err());
     }
 
-    /// A test array element with two fields, of which the first release had only one.
+    /// A test array element with two fields, of which the second was added later.
     #[repr(C)]
     #[derive(Clone, Copy, PartialEq, Debug)]
     struct grown {

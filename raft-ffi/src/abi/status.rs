@@ -48,7 +48,7 @@ pub const RAFTCORE_ERR_MISUSE: raftcore_status = -300;
 /// A required pointer is NULL.
 pub const RAFTCORE_ERR_NULL: raftcore_status = -301;
 /// A struct_size or stride is invalid. There are four causes. (1) The value is smaller than the
-/// struct was in the library's first release. (2) The value is not a multiple of the struct's
+/// struct was before any field was added. (2) The value is not a multiple of the struct's
 /// alignment. (3) A struct_size is above 4096, which means that it was not set. (4) The caller's
 /// struct is larger than this library's, and the extra bytes are not all zero.
 pub const RAFTCORE_ERR_STRUCT_SIZE: raftcore_status = -302;

@@ -41,8 +41,7 @@ pub struct raftcore_command {
     /// The command's bytes.
     pub data: raftcore_slice,
     /// The Raft term of the command's log entry. A restore or a recovery from a lost quorum reuses
-    /// indexes, but the pair of term and index always rises: use it as a fencing token. Since
-    /// 0.1.4.
+    /// indexes, but the pair of term and index always rises: use it as a fencing token.
     pub term: u64,
 }
 
@@ -235,7 +234,7 @@ pub struct raftcore_state_machine {
     ///
     /// Each pending check holds a copy, up to 16 beside the snapshot's, so let the copies share
     /// their values with the state. Closing the group or the host makes the writes of save_frozen
-    /// fail, and waits until it returns. Since 0.1.8.
+    /// fail, and waits until it returns.
     pub freeze_digest: raftcore_freeze_fn,
 }
 

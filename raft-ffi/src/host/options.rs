@@ -10,7 +10,7 @@ use std::time::Duration;
 use ::raftcore_host::{FirstStart, Options, Tls, binding};
 
 use crate::abi::failure::Failure;
-use crate::abi::sized::{self, Growing};
+use crate::abi::sized;
 use crate::abi::slice::{self, raftcore_ids, raftcore_slice};
 use crate::abi::status::{RAFTCORE_ERR_MISUSE, RAFTCORE_ERR_TOO_LARGE};
 use crate::host::event::{Receiver, raftcore_event_fn};
@@ -144,9 +144,9 @@ pub struct raftcore_host_options {
     /// Reserved; must be zero.
     pub reserved3: u32,
     /// If 1, a single thread runs all state machines and read callbacks, their finalizers, and the
-    /// answer callbacks. A slow callback then delays all groups. Programs compiled with the header
-    /// of release 0.1.1 get 1 by default. The value 2 is for bindings only. It is like 1, except
-    /// that answer callbacks run in the thread pool and must not run application code.
+    /// answer callbacks. A slow callback then delays all groups. The value 2 is for bindings only.
+    /// It is like 1, except that answer callbacks run in the thread pool and must not run
+    /// application code.
     pub single_thread: u32,
     /// Reserved; must be zero.
     pub reserved4: u32,
@@ -163,8 +163,7 @@ pub struct raftcore_host_options {
     pub preferred_leaders: raftcore_ids,
     /// If 1, the state of a state machine with persist and persisted is saved only for a member
     /// that needs a snapshot, for a backup, and for raftcore_group_snapshot. The log is then
-    /// compacted after persist alone, so the data folder cannot rebuild a lost database. Releases
-    /// up to 0.1.8 refuse a database that was used with this option. Since 0.1.9.
+    /// compacted after persist alone, so the data folder cannot rebuild a lost database.
     pub snapshots_on_demand: u32,
     /// Reserved; must be zero.
     pub reserved5: u32,
@@ -348,10 +347,7 @@ pub(super) unsafe fn read(options: *const raftcore_host_options) -> Result<Optio
 
 fn choose_threads(given: &raftcore_host_options, options: &mut Options) -> Result<(), Failure> {
     options.single_thread = match given.single_thread {
-        // An options struct of `FIRST_SIZE` bytes comes from an application built with the header
-        // of release 0.1.1. That header promised a single thread, so such an application gets one
-        // by default.
-        0 => given.struct_size == raftcore_host_options::FIRST_SIZE,
+        0 => false,
         1 => true,
         2 => {
             binding::use_own_callbacks(options);

@@ -236,8 +236,8 @@ pub(crate) fn kind(number: raftcore_entry_kind) -> Result<EntryKind, Failure> {
     })
 }
 
-/// Copies the caller's entry and its payload. Reads only the fields that the struct had in the
-/// first release, because the caller may have been built with an older header.
+/// Copies the caller's entry and its payload. Reads only the struct's original fields, because the
+/// caller may have been built with an older header.
 ///
 /// # Safety
 /// `ptr` is NULL or points to an entry whose data is valid.

@@ -84,6 +84,31 @@ static void a_state_machine_has_the_default_stack_of_pthreads(void)
     OK(raftcore_group_propose(group, "a", 1, 0, NULL, &error));
     close_host(host, group);
 }
+
+static raftcore_status apply_in_the_pool(void *user_data, const raftcore_command *command,
+                                         raftcore_output *answer)
+{
+    char name[16];
+    CHECK(pthread_getname_np(pthread_self(), name, sizeof name) == 0);
+    CHECK(strcmp(name, "raftcore-host") == 0);
+    return list_apply(user_data, command, answer);
+}
+
+static void the_shortest_options_select_the_pool(void)
+{
+    static const raftcore_address self = {1, "127.0.0.1:0"};
+    static struct list list;
+    raftcore_host_options options = options_of(1, &self, 1);
+    options.struct_size = offsetof(raftcore_host_options, first_start);
+    raftcore_state_machine machine = machine_of(&list);
+    machine.apply = apply_in_the_pool;
+    raftcore_host *host;
+    raftcore_group *group;
+    OK(raftcore_host_open(folder_of(3), &options, &host, &error));
+    OK(raftcore_group_open(host, 1, &machine, &group, &error));
+    OK(raftcore_group_propose(group, "a", 1, 0, NULL, &error));
+    close_host(host, group);
+}
 #endif
 
 int main(void)
@@ -91,6 +116,7 @@ int main(void)
     a_single_thread_calls_state_machines_callbacks_and_finalizers();
 #ifdef __GLIBC__
     a_state_machine_has_the_default_stack_of_pthreads();
+    the_shortest_options_select_the_pool();
 #endif
     return 0;
 }
