@@ -5,7 +5,6 @@
 
 #include <raftcore/state_machine.hpp>
 
-#include <cstddef>
 #include <future>
 #include <type_traits>
 
@@ -43,10 +42,8 @@ void call_answer(void *it, const raftcore_answer *got, V... value) noexcept
 {
     using receiver = std::function<void(result<T>)>;
     const std::unique_ptr<receiver> receive(static_cast<receiver *>(it));
-    // An older C library's raftcore_answer has no `detail` field.
-    const bool has_detail = got->struct_size > offsetof(raftcore_answer, detail);
     if (got->status != RAFTCORE_OK)
-        deliver<T>(*receive, error(got->status, got->message, has_detail ? got->detail : 0));
+        deliver<T>(*receive, error(got->status, got->message, got->detail));
     else if constexpr (std::is_same_v<T, std::string>)
         deliver<T>(*receive, std::string(text(got->data)));
     else

@@ -77,8 +77,7 @@ struct host_options {
     /// group that it leads over to a healthy voter that is. Default: no host is preferred.
     std::vector<uint64_t> preferred_leaders = {};
     /// Whether a durable state machine is saved only for a member that needs a snapshot, for a
-    /// backup, and for group::snapshot. The data folder then cannot rebuild a lost database. With a
-    /// library before 0.1.9, host::open fails if this is set.
+    /// backup, and for group::snapshot. The data folder then cannot rebuild a lost database.
     bool snapshots_on_demand = false;
 };
 
@@ -104,6 +103,7 @@ public:
     /// exist.
     static result<host> open(const std::string &path, const host_options &options)
     {
+        if (result<> fits = detail::check_library(); !fits) return fits.error();
         const std::vector<raftcore_address> members = detail::addresses(options.members);
         const auto text = [](const std::string &it) { return it.empty() ? nullptr : it.c_str(); };
         raftcore_host_options raw{};
@@ -139,10 +139,8 @@ public:
         raw.disable_control = options.control ? 0U : 1U;
         raw.single_thread = options.single_thread ? 1U : 0U;
         raw.snapshots_on_demand = options.snapshots_on_demand ? 1U : 0U;
-        // A library before 0.1.8 refuses the options unless this field is zero, and an empty vector
-        // may have a pointer.
-        if (const auto &ids = options.preferred_leaders; !ids.empty())
-            raw.preferred_leaders = {ids.data(), ids.size()};
+        raw.preferred_leaders = {options.preferred_leaders.data(),
+                                 options.preferred_leaders.size()};
         if (options.on_event) {
             // The C library frees this copy of the event callback, even if opening the host fails.
             raw.event_user_data = new event_function(options.on_event);

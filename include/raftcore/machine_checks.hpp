@@ -147,8 +147,7 @@ inline constexpr uint32_t half_durable = 0x48414c46;
 inline raftcore_state_machine table_for(const state_machine &machine, machine_adapter *adapter)
 {
     raftcore_state_machine table = machine_adapter::table(adapter);
-    // A shared library before 0.1.9 refuses the value, and has only whole snapshots.
-    if (has_plain_tables && table.persist != nullptr && raftcore_version_number() >= 1009 &&
+    if (has_plain_tables && table.persist != nullptr &&
         (kind_in(machine, &state_machine::persist) == function_kind::inherited ||
          kind_in(machine, &state_machine::persisted) == function_kind::inherited))
         table.reserved = half_durable;

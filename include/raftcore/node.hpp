@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstddef>
 
 namespace raftcore {
 
@@ -35,13 +34,7 @@ public:
     /// The messages to send after the snapshot, entries and hard state are durable.
     view<message> messages_after_sync() const noexcept { return raw_->messages_after_sync; }
     /// With asynchronous storage writes: the messages to dispatch after `committed` is applied.
-    view<message> messages_after_apply() const noexcept
-    {
-        // An older C library's raftcore_ready may not have this field, so check the struct's size.
-        constexpr size_t end = offsetof(raftcore_ready, messages_after_apply) +
-                               sizeof(raftcore_messages);
-        return raw_->struct_size < end ? view<message>() : raw_->messages_after_apply;
-    }
+    view<message> messages_after_apply() const noexcept { return raw_->messages_after_apply; }
     view<read_state> read_states() const noexcept { return raw_->read_states; }
     bool must_sync() const noexcept { return raw_->must_sync != 0; }
 
@@ -345,6 +338,7 @@ private:
     }
     static result<node> create_on(const config &from, raftcore_storage *log)
     {
+        if (result<> fits = detail::check_library(); !fits) return fits.error();
         if (!from.drawn()) return from.drawn().error();
         return detail::make<raftcore_node_create, node>(&from.raw(), log);
     }

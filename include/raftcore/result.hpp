@@ -215,6 +215,18 @@ template <auto F, class Owner, class... A> result<Owner> make(A... arguments)
     return error(why);
 }
 
+/// Refuses a shared library that is older than these headers. Its structs may lack fields that the
+/// headers read.
+inline result<> check_library()
+{
+    const uint32_t headers =
+        RAFTCORE_VERSION_MAJOR * 1000000 + RAFTCORE_VERSION_MINOR * 1000 + RAFTCORE_VERSION_PATCH;
+    if (raftcore_version_number() >= headers) return {};
+    return error(RAFTCORE_ERR_MISUSE, std::string("libraftcore ") + raftcore_version() +
+                                          " is older than the headers that this program was "
+                                          "compiled with: upgrade the library");
+}
+
 /// Caps a duration at a century. Clocks count nanoseconds, so `milliseconds::max()` would overflow.
 inline std::chrono::milliseconds for_clock(std::chrono::milliseconds time) noexcept
 {

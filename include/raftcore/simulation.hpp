@@ -26,6 +26,7 @@ public:
     /// Starts the members, and runs until they have a leader.
     static result<simulation> create(simulation_options<Machine> options, factory make)
     {
+        if (result<> fits = detail::check_library(); !fits) return fits.error();
         auto kept = std::make_unique<program>();
         raftcore_simulation_options raw{};
         raw.struct_size = sizeof raw;

@@ -269,9 +269,7 @@ public:
         out.on_deadline = on_deadline;
         out.on_version = on_version;
         out.state_digest = state_digest;
-        // A shared library before 0.1.8 refuses a table that sets this field.
-        if (raftcore_version_number() >= 1008)
-            out.freeze_digest = freeze<&state_machine::freeze_digest, false>;
+        out.freeze_digest = freeze<&state_machine::freeze_digest, false>;
         out.machine_version = self->machine_->machine_version();
         if (self->machine_->is_durable()) {
             out.persist = persist;
@@ -294,9 +292,7 @@ private:
     }
     static position position_of(const raftcore_command &command) noexcept
     {
-        // The struct of a shared library before 0.1.4 ends before the term.
-        const uint64_t term = raftcore_version_number() >= 1004 ? command.term : 0;
-        return {command.index, std::chrono::microseconds(command.time_us), term};
+        return {command.index, std::chrono::microseconds(command.time_us), command.term};
     }
     static void fail(const char *why) noexcept { raftcore_state_machine_fail(why, nullptr); }
     /// Runs application code. If that throws, it fails the C callback with the exception's message.

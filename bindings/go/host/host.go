@@ -118,13 +118,11 @@ type Options struct {
 	// PreferredLeaders lists the ids of the hosts that should lead. Their order and repeats have no
 	// meaning. If this host is not listed, it hands each group that it leads over to a healthy
 	// voter that is. Elections ignore the list, and an id that a group does not have is ignored
-	// there. With a library before 0.1.8, [Open] fails unless the list is empty. Default: no host
-	// is preferred.
+	// there. Default: no host is preferred.
 	PreferredLeaders []uint64
 	// SnapshotsOnDemand makes the host save a [Durable] state machine only for a member that needs
 	// a snapshot, for a backup, and for [Group.Snapshot]. The log is then compacted after Persist
-	// alone, so the data folder cannot rebuild a lost database. Releases up to 0.1.8 refuse a
-	// database that was used with this option. With their library, [Open] fails if it is set.
+	// alone, so the data folder cannot rebuild a lost database.
 	SnapshotsOnDemand bool
 }
 

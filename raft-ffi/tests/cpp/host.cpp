@@ -576,26 +576,8 @@ static void stop_signal_wait_with_max_timeout_does_not_overflow()
     CHECK(waiter.get());
 }
 
-static void the_answer_of_an_older_library_has_no_detail()
-{
-    raftcore_answer got{};
-    got.status = RAFTCORE_ERR_MISUSE;
-    got.message = "wrong";
-    got.detail = RAFTCORE_MISUSE_REQUEST_ID_REUSED;
-    const auto detail_at_size = [&](size_t size) {
-        int32_t seen = -1;
-        got.struct_size = size;
-        const auto receive = [&](raftcore::answer it) { seen = it.error().detail(); };
-        raftcore::detail::call_answer<std::string>(new raftcore::answer_function(receive), &got);
-        return seen;
-    };
-    CHECK(detail_at_size(sizeof got) == RAFTCORE_MISUSE_REQUEST_ID_REUSED);
-    CHECK(detail_at_size(offsetof(raftcore_answer, detail)) == 0);
-}
-
 int main()
 {
-    the_answer_of_an_older_library_has_no_detail();
     a_simulation_accepts_a_correct_state_machine();
     a_simulation_reports_a_field_that_restore_changes();
     const temporary root;

@@ -25,16 +25,6 @@ type Command struct {
 	Data []byte
 }
 
-// hasTerm is false with a shared library before 0.1.4, whose commands end before that field.
-var hasTerm = C.raftcore_version_number() >= 1004
-
-func termOf(command *C.raftcore_command) uint64 {
-	if !hasTerm {
-		return 0
-	}
-	return uint64(command.term)
-}
-
 // Applied is the outcome of a command. Any Status other than StatusOK or StatusRejected stops this
 // member. Data is the command's result or the error message.
 type Applied struct {
@@ -133,7 +123,7 @@ func raftcoreHostApply(machine C.uint64_t, commands *C.raftcore_commands,
 		c := (*C.raftcore_command)(unsafe.Add(first, i*stride))
 		command := &r.commands[i]
 		command.Index, command.TimeMicros = uint64(c.index), uint64(c.time_us)
-		command.Term = termOf(c)
+		command.Term = uint64(c.term)
 		command.Data = copier.copy(c.data.data, c.data.len)
 	}
 	run(r.Logger(), r.apply)
@@ -315,7 +305,7 @@ func raftcoreHostOnDeadline(machine C.uint64_t, at *C.raftcore_command) C.int32_
 			return r.fault
 		}
 		return r.OnDeadline(Command{
-			Index: uint64(at.index), TimeMicros: uint64(at.time_us), Term: termOf(at),
+			Index: uint64(at.index), TimeMicros: uint64(at.time_us), Term: uint64(at.term),
 		})
 	})
 }

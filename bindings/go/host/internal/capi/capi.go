@@ -286,6 +286,9 @@ func checkPath(path string) error {
 
 // Open opens a host.
 func Open(path string, o Options) (*Host, error) {
+	if err := checkLibrary(); err != nil {
+		return nil, err
+	}
 	if err := checkPath(path); err != nil {
 		return nil, err
 	}

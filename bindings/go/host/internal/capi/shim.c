@@ -380,8 +380,7 @@ void rh_set_machine(raftcore_state_machine *table, uint64_t machine, int32_t is_
     table->free_frozen = release;
     table->on_version = on_version;
     if (has_digest) table->state_digest = state_digest;
-    /* A shared library before 0.1.8 refuses a table that sets this field. */
-    if (raftcore_version_number() >= 1008) table->freeze_digest = freeze_digest;
+    table->freeze_digest = freeze_digest;
     if (is_durable) {
         table->persist = persist;
         table->persisted = persisted;

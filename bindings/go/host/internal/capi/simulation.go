@@ -46,6 +46,9 @@ type Simulation struct {
 
 // Simulate creates a simulation.
 func Simulate(o SimulationOptions) (*Simulation, error) {
+	if err := checkLibrary(); err != nil {
+		return nil, err
+	}
 	s := &Simulation{make: o.Make}
 	s.handle = cgo.NewHandle(s)
 	var pointer *C.raftcore_simulation
