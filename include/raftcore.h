@@ -223,7 +223,7 @@ typedef int32_t raftcore_status;
 /// A required pointer is NULL.
 #define RAFTCORE_ERR_NULL (-301)
 /// A struct_size or stride is invalid. There are four causes. (1) The value is smaller than the
-/// struct was in the library's first release. (2) The value is not a multiple of the struct's
+/// struct was before any field was added. (2) The value is not a multiple of the struct's
 /// alignment. (3) A struct_size is above 4096, which means that it was not set. (4) The caller's
 /// struct is larger than this library's, and the extra bytes are not all zero.
 #define RAFTCORE_ERR_STRUCT_SIZE (-302)

@@ -123,8 +123,7 @@ typedef struct raftcore_command {
     /// The command's bytes.
     raftcore_slice data;
     /// The Raft term of the command's log entry. A restore or a recovery from a lost quorum reuses
-    /// indexes, but the pair of term and index always rises: use it as a fencing token. Since
-    /// 0.1.4.
+    /// indexes, but the pair of term and index always rises: use it as a fencing token.
     uint64_t term;
 } raftcore_command;
 
@@ -277,7 +276,7 @@ typedef struct raftcore_state_machine {
     ///
     /// Each pending check holds a copy, up to 16 beside the snapshot's, so let the copies share
     /// their values with the state. Closing the group or the host makes the writes of save_frozen
-    /// fail, and waits until it returns. Since 0.1.8.
+    /// fail, and waits until it returns.
     raftcore_freeze_fn freeze_digest;
 } raftcore_state_machine;
 
@@ -490,9 +489,9 @@ typedef struct raftcore_host_options {
     /// Reserved; must be zero.
     uint32_t reserved3;
     /// If 1, a single thread runs all state machines and read callbacks, their finalizers, and the
-    /// answer callbacks. A slow callback then delays all groups. Programs compiled with the header
-    /// of release 0.1.1 get 1 by default. The value 2 is for bindings only. It is like 1, except
-    /// that answer callbacks run in the thread pool and must not run application code.
+    /// answer callbacks. A slow callback then delays all groups. The value 2 is for bindings only.
+    /// It is like 1, except that answer callbacks run in the thread pool and must not run
+    /// application code.
     uint32_t single_thread;
     /// Reserved; must be zero.
     uint32_t reserved4;
@@ -509,8 +508,7 @@ typedef struct raftcore_host_options {
     raftcore_ids preferred_leaders;
     /// If 1, the state of a state machine with persist and persisted is saved only for a member
     /// that needs a snapshot, for a backup, and for raftcore_group_snapshot. The log is then
-    /// compacted after persist alone, so the data folder cannot rebuild a lost database. Releases
-    /// up to 0.1.8 refuse a database that was used with this option. Since 0.1.9.
+    /// compacted after persist alone, so the data folder cannot rebuild a lost database.
     uint32_t snapshots_on_demand;
     /// Reserved; must be zero.
     uint32_t reserved5;
