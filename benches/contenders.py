@@ -238,6 +238,6 @@ CONTENDERS = [
           ("kv-go", "three nodes of examples/core/kv-go"),
           ("kv-python", "three nodes of examples/core/kv-python"),
           ("etcd", "etcd 3.7.5 itself, over gRPC"),
-          ("raftexample", "etcd's contrib/raftexample 3.7.3; a write counts when it can be read"),
+          ("raftexample", "etcd's contrib/raftexample 3.7.5; a write counts when it can be read"),
       )),
 ]

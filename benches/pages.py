@@ -71,7 +71,7 @@ HOST_CONTENDERS = {
     "`ReadIndex`, which needs no context",
     "dragonboat, asynchronous": "the same calls",
     "dragonboat, with a batcher": "one `Propose` for the commands that wait, two in flight",
-    "hashicorp": "hashicorp/raft 1.7.3 with raft-wal 0.4.0, `BatchApplyCh`, `MaxAppendEntries` "
+    "hashicorp": "hashicorp/raft 1.8.0 with raft-wal 0.4.0, `BatchApplyCh`, `MaxAppendEntries` "
     "1024, `LogCache`, `BatchingFSM` and `MaxRPCsInFlight` 1; its reads only check who leads",
     "hashicorp, asynchronous": "the futures of `Apply` and `VerifyLeader`",
     "hashicorp, with a batcher": "one `Apply` for the commands that wait",

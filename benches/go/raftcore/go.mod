@@ -6,7 +6,7 @@ require (
 	github.com/raftcore/raftcore/benches/go/harness v0.0.0
 	github.com/raftcore/raftcore/bindings/go v0.0.0
 	go.etcd.io/raft/v3 v3.7.0
-	google.golang.org/protobuf v1.36.11
+	google.golang.org/protobuf v1.36.12
 )
 
 replace (

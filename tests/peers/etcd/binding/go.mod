@@ -7,7 +7,7 @@ require (
 	github.com/raftcore/raftcore/tests/peers/etcd/go37 v0.0.0
 	github.com/raftcore/raftcore/tests/peers/etcd/shared v0.0.0
 	go.etcd.io/raft/v3 v3.7.0
-	google.golang.org/protobuf v1.36.11
+	google.golang.org/protobuf v1.36.12
 )
 
 replace (
