@@ -1,4 +1,4 @@
-/// raftcore.hpp: the Raft consensus core for C++17 and later, on top of raftcore.h.
+/// raftcore.hpp: the Raft consensus core for C++23 and later, on top of raftcore.h.
 ///
 /// This C++ API is header only and has no other dependency. raftcore.h documents what each call
 /// does. The C++ API adds handles that free themselves, results that cannot be ignored, ranges over
@@ -23,6 +23,10 @@
 #ifndef RAFTCORE_HPP
 #define RAFTCORE_HPP
 
+// Microsoft's compiler reports its standard only in _MSVC_LANG. GCC 12 reports C++23 as 202100.
+#if __cplusplus <= 202002L && !(defined(_MSVC_LANG) && _MSVC_LANG > 202002L)
+#error "raftcore's C++ headers need C++23: compile with -std=c++23"
+#else
 #include <raftcore/folder.hpp>
 #include <raftcore/loop.hpp>
 #include <raftcore/node.hpp>
@@ -31,5 +35,6 @@
 #include <raftcore/storage.hpp>
 #include <raftcore/values.hpp>
 #include <raftcore/views.hpp>
+#endif
 
 #endif

@@ -19,9 +19,10 @@ from platforms import HERE, ROOT, TARGET, Platform
 LOGS = ROOT / "target/platforms/logs"
 DIST = ROOT / "dist"
 C_TESTS = ROOT / "raft-ffi/tests"
-C_FLAGS = ["-std=c99", "-D_POSIX_C_SOURCE=200809L", "-D_DARWIN_C_SOURCE", "-DRAFTCORE_DEBUG_BUILD"]
+# Debian's cross compilers are GCC 12, whose name for C23 is c2x.
+C_FLAGS = ["-std=c2x", "-D_POSIX_C_SOURCE=200809L", "-D_DARWIN_C_SOURCE", "-DRAFTCORE_DEBUG_BUILD"]
 STRICT = ["-Wall", "-Wextra", "-Werror", f"-I{ROOT / 'include'}"]
-CPP_FLAGS = ["-std=c++17"]
+CPP_FLAGS = ["-std=c++23"]
 SIM = ["cargo", "run", "--release", "--locked", "--quiet", "-p", "raft-sim", "--bin", "sim", "--"]
 # The Python tests, except those of timing, forks, signals and the example service.
 PYTHON_TESTS = ["aio", "durable", "durable_nodes", "host", "host_aio", "misuse", "raw_node",

@@ -3,13 +3,11 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
+#include <span>
 #ifdef RAFTCORE_NO_EXCEPTIONS
 #include <sys/wait.h>
 #include <unistd.h>
-#endif
-#if __cplusplus >= 202002L
-#include <ranges>
-#include <span>
 #endif
 
 using raftcore::bytes_view;
@@ -125,9 +123,7 @@ static void bytes_view_accepts_every_byte_container()
     CHECK(bytes_view(std::vector<uint8_t>{97, 98, 99}).text() == text);
     CHECK(bytes_view(std::array<char, 3>{'a', 'b', 'c'}).text() == text);
     CHECK(bytes_view(std::vector<std::byte>(2)).size() == 2);
-#if __cplusplus >= 202002L
     CHECK(bytes_view(std::as_bytes(std::span(text))).text() == text);
-#endif
     const bytes_view nothing;
     CHECK(nothing.empty() && nothing.text().empty() && nothing.data() == nullptr);
     CHECK(bytes_view("") == nothing && nothing != bytes_view("x"));
@@ -164,10 +160,8 @@ static void a_view_steps_by_the_stride()
         view.begin(), view.end(), 2U,
         [](const raftcore::entry &entry, uint64_t index) { return entry.index < index; });
     CHECK(found->index == 2);
-#if __cplusplus >= 202002L
     static_assert(std::ranges::random_access_range<raftcore::view<raftcore::entry>>);
     CHECK(std::ranges::max(view, {}, &raftcore::entry::index).index == 3);
-#endif
 }
 
 static void view_of_an_empty_array_is_empty()

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 4.4)
 project(consumer LANGUAGES C)
 set(WANTED 0.1 CACHE STRING "the version of raftcore that is asked for")
 find_package(raftcore ${WANTED} REQUIRED CONFIG)
