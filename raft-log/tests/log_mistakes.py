@@ -33,7 +33,8 @@ MISTAKES = [
     ("a batch is dropped when the disk is full", "full_disk::disk_filling_up",
      "writer.rs", "writer.unwritten = Some(batch);", "drop(batch);"),
     ("two processes open one folder", "real_disk::log_can_be_reopened",
-     "platform/unix.rs", "retry(|| rustix::fs::flock(&file, operation))?;", "let _ = operation;"),
+     "platform/unix.rs",
+     "retry(|| if writes { file.try_lock() } else { file.try_lock_shared() })?;", ""),
     ("at startup, entries copied from an old file wrongly replace all later "
      "entries", "soak::log_with_entries_copied",
      "group.rs", "Record::Moved(record) => self.put_moved(",

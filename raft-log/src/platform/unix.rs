@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{Access, AtFlags, CWD, FlockOperation, Mode, OFlags};
+use rustix::fs::{Access, AtFlags, CWD, Mode, OFlags};
 use rustix::io::Errno;
 
 #[cfg(target_os = "linux")]
@@ -19,19 +19,14 @@ use super::retry;
 /// grants an exclusive lock only on a file that is open for writing.
 pub(super) fn lock(path: &Path, writes: bool) -> io::Result<File> {
     let file = lock_options(writes).open(path)?;
-    let operation = if writes {
-        FlockOperation::NonBlockingLockExclusive
-    } else {
-        FlockOperation::NonBlockingLockShared
-    };
-    retry(|| rustix::fs::flock(&file, operation))?;
+    retry(|| if writes { file.try_lock() } else { file.try_lock_shared() })?;
     Ok(file)
 }
 
 pub(super) fn unlock(file: &File) {
     // Ignore a failure to unlock: the lock is still released when the last process closes the
     // file.
-    let _ = retry(|| rustix::fs::flock(file, FlockOperation::Unlock));
+    let _ = retry(|| file.unlock());
 }
 
 /// An absolute path without symbolic links.
