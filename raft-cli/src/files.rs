@@ -11,6 +11,8 @@ use crate::system;
 /// The mode of a file that only its owner may read.
 pub(crate) const PRIVATE: u32 = 0o600;
 pub(crate) const PUBLIC: u32 = 0o644;
+/// The end of a temporary name.
+const SUFFIX: &str = ".partial";
 
 /// A temporary file or folder next to its final path. It is removed on drop, unless `publish` has
 /// renamed it. If the process is killed, the next command that writes the same final path removes
@@ -31,17 +33,22 @@ impl Partial {
         Ok(Self::new(target, raftcore_log::create_private_folder)?.0)
     }
 
-    fn new<T>(target: &Path, make: impl FnOnce(&Path) -> io::Result<T>) -> Result<(Self, T)> {
+    fn new<T>(target: &Path, make: impl Fn(&Path) -> io::Result<T>) -> Result<(Self, T)> {
         let name = target.file_name().ok_or_else(|| {
             Failure::at(target, "the path has no file name: name a new file or folder")
         })?;
         let start = format!(".{:.50}.", name.to_string_lossy());
         remove_leftovers(parent(target), &start);
-        // Add the time to the name, because the process id alone is not unique. In a container, a
-        // killed process with the same id may have left its file behind.
-        let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().subsec_nanos();
-        let path = target.with_file_name(format!("{start}{}-{now}.partial", std::process::id()));
-        let made = make(&path).map_err(|error| Failure::at(target, error))?;
+        let mut builder = tempfile::Builder::new();
+        // `Drop` cleans up, because tempfile would remove only a file.
+        builder.prefix(&start).suffix(SUFFIX).disable_cleanup(true);
+        let made = builder.make_in(parent(target), |absolute| {
+            // A relative path stays relative: after `become_owner`, the folders above the current
+            // one may be inaccessible.
+            let path = target.with_file_name(absolute.file_name().unwrap_or_default());
+            Ok((make(&path)?, path))
+        });
+        let (made, path) = made.map_err(|error| Failure::at(target, error))?.into_file();
         Ok((Self { _lock: system::lock(&path), path, target: target.with_file_name(name) }, made))
     }
 
@@ -70,12 +77,11 @@ fn remove(path: &Path) {
 /// Removes the temporary files and folders (see [`Partial`]) that killed processes left behind.
 /// They may be large or contain a private key.
 fn remove_leftovers(folder: &Path, start: &str) {
-    let is_partial = |name: &str| {
-        let numbers = name.strip_prefix(start)?.strip_suffix(".partial")?.split_once('-')?;
-        numbers.0.parse::<u32>().and(numbers.1.parse::<u32>()).ok()
-    };
+    // A name with a further dot belongs to another target, whose name begins with this one's.
+    let is_partial =
+        |name: &str| name.strip_circumfix(start, SUFFIX).is_some_and(|it| !it.contains('.'));
     for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
-        if entry.file_name().to_str().and_then(is_partial).is_some()
+        if entry.file_name().to_str().is_some_and(is_partial)
             && entry.file_type().is_ok_and(|it| it.is_file() || it.is_dir())
             && let Some(_lock) = system::lock(&entry.path())
         {
@@ -122,5 +128,22 @@ pub(crate) fn sync_folder(path: &Path) -> io::Result<()> {
             Ok(())
         }
         synced => synced,
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_unused_leftovers_of_the_same_target_are_removed() {
+        let folder = tempfile::tempdir().unwrap();
+        let at = |name: &str| folder.path().join(name);
+        let (in_use, _) = Partial::file(&at("out"), PRIVATE).unwrap();
+        let leftovers = [".out.x7Qb2k.partial", ".out.71-9000.partial", ".out.b.x7Qb2k.partial"];
+        leftovers.iter().for_each(|name| fs::write(at(name), "").unwrap());
+        write(&at("out"), "text", PRIVATE).unwrap();
+        assert_eq!(leftovers.map(|name| at(name).exists()), [false, false, true]);
+        assert!(in_use.path.exists());
     }
 }

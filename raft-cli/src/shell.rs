@@ -1,18 +1,16 @@
 //! The commands that the tool advises, written so that a shell runs them as they are.
 
-use std::path::Path;
+use std::path::{MAIN_SEPARATOR, Path};
 
 /// Quotes a word for the shell.
-pub(crate) fn quoted(word: &str) -> String {
-    let is_plain = |it: char| it.is_ascii_alphanumeric() || "/._-:@+=,".contains(it);
-    if word.chars().all(is_plain) {
-        return word.to_owned();
-    }
-    format!("'{}'", word.replace('\'', r"'\''"))
+fn quoted(word: &str) -> String {
+    // Quoting fails only for a NUL that is not allowed.
+    shlex::Quoter::new().allow_nul(true).quote(word).unwrap_or_default().into_owned()
 }
 
+/// Windows accepts slashes too, and its shells would not undo the escaping of backslashes.
 pub(crate) fn path(path: &Path) -> String {
-    quoted(&path.to_string_lossy())
+    quoted(&path.to_string_lossy().replace(MAIN_SEPARATOR, "/"))
 }
 
 /// A member's address, or a placeholder if the group does not know it.
@@ -35,4 +33,19 @@ pub(crate) fn add(
 ) -> String {
     let role = if is_learner { "--learner" } else { "--wait" };
     format!("raftcore members add {} {host} {}{groups} {role}", path(folder), address(at))
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shell_reads_a_quoted_path_as_one_unchanged_word() {
+        for word in ["/var/lib/queue", "", "my data", "Bob's $HOME", "~", "a\\b", "[::1]:7", "ä*"]
+        {
+            let script = format!("printf '<%s>' {}", path(Path::new(word)));
+            let output = std::process::Command::new("sh").args(["-c", &script]).output().unwrap();
+            assert_eq!(String::from_utf8(output.stdout).unwrap(), format!("<{word}>"));
+        }
+    }
 }

@@ -1,7 +1,7 @@
 //! System calls: switching the user, file locks, limits, signals, and connecting with a timeout.
 #![cfg_attr(
     unix,
-    allow(unsafe_code, reason = "the standard library has no wrappers for these libc calls")
+    allow(unsafe_code, reason = "rustix cannot switch the user of all threads, or handle signals")
 )]
 
 use std::fs::File;
@@ -20,8 +20,7 @@ pub(crate) fn become_owner(folder: &Path) -> Result<()> {
 
     use crate::failure::Failure;
 
-    // SAFETY: `geteuid` has no arguments and cannot fail.
-    if unsafe { libc::geteuid() } != 0 {
+    if !rustix::process::geteuid().is_root() {
         return Ok(());
     }
     let failed = |error| Failure::at(folder, error);
@@ -37,6 +36,7 @@ pub(crate) fn become_owner(folder: &Path) -> Result<()> {
     if owner.uid() == 0 || is_shared {
         return Ok(());
     }
+    // These calls of libc switch all threads. Those of rustix switch only the calling one.
     // SAFETY: an empty group list needs no pointer, and the other calls take only integers.
     let has_changed = unsafe {
         libc::setgroups(0, std::ptr::null());
@@ -58,14 +58,11 @@ pub(crate) const fn become_owner(_: &Path) -> Result<()> {
 /// Raises the limit on open files to its maximum. Errors are ignored: if the limit stays too low,
 /// opening a file fails later and reports that.
 pub(crate) fn allow_many_files() {
-    // SAFETY: both calls get a valid `rlimit`.
     #[cfg(unix)]
-    unsafe {
-        let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
-        if libc::getrlimit(libc::RLIMIT_NOFILE, &raw mut limit) == 0 {
-            limit.rlim_cur = limit.rlim_max;
-            libc::setrlimit(libc::RLIMIT_NOFILE, &raw const limit);
-        }
+    {
+        use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+        let maximum = getrlimit(Resource::Nofile).maximum;
+        let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
     }
 }
 
@@ -84,55 +81,38 @@ pub(crate) fn exit_on_sigterm() {
 }
 
 /// Locks a file or folder until the returned `File` is dropped. Returns `None` if another process
-/// holds the lock, or the system does not support file locks.
-#[cfg(unix)]
+/// holds the lock, or the file system has no locks. Always `None` on Windows, where the lock would
+/// also block this process's writes through other handles.
 pub(crate) fn lock(path: &Path) -> Option<File> {
-    use std::os::fd::AsRawFd;
-
-    let file = File::open(path).ok()?;
-    // SAFETY: the descriptor is open, and the call takes only numbers.
-    let result = unsafe { libc::flock(file.as_raw_fd(), libc::LOCK_EX | libc::LOCK_NB) };
-    (result == 0).then_some(file)
-}
-
-#[cfg(not(unix))]
-pub(crate) const fn lock(_: &Path) -> Option<File> {
-    None
+    if cfg!(windows) {
+        return None;
+    }
+    File::open(path).ok().filter(|file| file.try_lock().is_ok())
 }
 
 /// Connects to a Unix socket with a timeout. While the listener's backlog is full, `connect` on
-/// Linux blocks until the socket's send timeout expires. This function uses libc, because the
-/// standard library can set that timeout only after connecting.
+/// Linux blocks until the socket's send timeout expires. The standard library can set that timeout
+/// only after connecting.
 #[cfg(target_os = "linux")]
 pub(crate) fn connect(
     address: &SocketAddr,
     timeout: std::time::Duration,
 ) -> std::io::Result<UnixStream> {
-    use std::io::{Error, ErrorKind};
-    use std::os::fd::FromRawFd;
+    use std::ffi::OsStr;
     use std::os::linux::net::SocketAddrExt;
     use std::os::unix::ffi::OsStrExt;
+
+    use socket2::{Domain, SockAddr, Socket, Type};
 
     let name = match (address.as_abstract_name(), address.as_pathname()) {
         (Some(name), _) => [&[0], name].concat(),
         (_, Some(path)) => path.as_os_str().as_bytes().to_vec(),
-        _ => return Err(ErrorKind::InvalidInput.into()),
+        _ => return Err(std::io::ErrorKind::InvalidInput.into()),
     };
-    let sun_family = libc::AF_UNIX as libc::sa_family_t;
-    let mut target = libc::sockaddr_un { sun_family, sun_path: [0; 108] };
-    target.sun_path.iter_mut().zip(&name).for_each(|(to, byte)| *to = *byte as libc::c_char);
-    let len = (size_of_val(&sun_family) + name.len()).min(size_of_val(&target)) as libc::socklen_t;
-    // SAFETY: `socket` takes only integers.
-    let socket = unsafe { libc::socket(libc::AF_UNIX, libc::SOCK_STREAM | libc::SOCK_CLOEXEC, 0) };
-    if socket < 0 {
-        return Err(Error::last_os_error());
-    }
-    // SAFETY: the descriptor is new, and has no other owner.
-    let stream = unsafe { UnixStream::from_raw_fd(socket) };
-    stream.set_write_timeout(Some(timeout))?;
-    // SAFETY: `target` has at least `len` bytes.
-    let result = unsafe { libc::connect(socket, (&raw const target).cast(), len) };
-    if result == 0 { Ok(stream) } else { Err(Error::last_os_error()) }
+    let socket = Socket::new(Domain::UNIX, Type::STREAM, None)?;
+    socket.set_write_timeout(Some(timeout))?;
+    socket.connect(&SockAddr::unix(OsStr::from_bytes(&name))?)?;
+    Ok(socket.into())
 }
 
 /// Connects without a timeout. Systems other than Linux refuse the connection when the listener's

@@ -110,14 +110,17 @@ fn recovery_keeps_a_copy_of_a_folder_with_a_damaged_snapshot_and_prints_how_to_r
     for name in site.files("2").keys().filter(|name| name.ends_with(".snapshot")) {
         fs::write(site.folder.join("2").join(name), "cut").unwrap();
     }
-    // Save host 1's recovery report as PowerShell would (UTF-16), and host 2's report in a Markdown
-    // code fence, as if pasted from a chat.
-    let one = format!("\u{feff}{}", site.expect(0, "recover inspect 1 --json").text());
+    // Save host 1's recovery report as PowerShell would (UTF-16), and host 2's report as Notepad
+    // would.
+    let from_windows = |text: &str| format!("\u{feff}{}\r\n", text.replace('\n', "\r\n"));
+    let one = from_windows(&site.expect(0, "recover inspect 1").text());
     let one: Vec<u8> = one.encode_utf16().flat_map(u16::to_le_bytes).collect();
     fs::write(site.folder.join("one"), one).unwrap();
     let two = site.expect(0, "recover inspect 2");
     two.says("snapshot lost");
-    fs::write(site.folder.join("two"), format!("```text\n{}```\n", two.text())).unwrap();
+    fs::write(site.folder.join("two"), from_windows(&two.text())).unwrap();
+    fs::write(site.folder.join("json"), site.expect(0, "recover inspect 1 --json").bytes).unwrap();
+    site.expect(1, "recover continue 2 json two --yes").says("such as JSON");
 
     let left = site.expect(0, "recover continue 2 one two --yes");
     left.says("raftcore recover continue FOLDER one two");

@@ -6,7 +6,9 @@
 //! is only a warning, because earlier releases accepted defects.
 
 use std::collections::BTreeMap;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
+
+use socket2::{Domain, Socket, Type};
 
 use super::names::lookup;
 use super::tls::Identity;
@@ -124,8 +126,7 @@ fn resolve_listen(options: &Options) -> Result<(Vec<SocketAddr>, Option<String>)
 /// The address for a `listen` of only `:port`. As in Go, it serves both IPv6 and IPv4, if the
 /// system does that with one socket. Otherwise it serves IPv4.
 fn all_interfaces(port: u16, is_network_allowed: bool) -> String {
-    #[allow(deprecated, reason = "the option can be read after binding, but no longer set")]
-    let is_ipv6_only = || TcpListener::bind("[::]:0").and_then(|probe| probe.only_v6());
+    let is_ipv6_only = || Socket::new(Domain::IPV6, Type::STREAM, None)?.only_v6();
     match is_network_allowed && matches!(is_ipv6_only(), Ok(false)) {
         true => format!("[::]:{port}"),
         false => format!("0.0.0.0:{port}"),

@@ -9,8 +9,7 @@
 //! ```
 //!
 //! A report ends with a checksum. The checksum and the parser use only the report's words, not its
-//! layout. So a report stays valid if its line endings, indentation or wrapping change, or if byte
-//! order marks or code fences are added.
+//! layout. So a report stays valid if its line endings, indentation or wrapping change.
 //!
 //! Report format 2 adds two optional fields to a group: `next-voters` and `snapshot`. A report that
 //! needs neither field is written in format 1.
@@ -49,7 +48,10 @@ impl fmt::Display for Defect {
             Self::LaterFormat(format) => {
                 return write!(f, "has format {format}: use the same release on all machines");
             }
-            Self::NoReport => "is empty, or contains text that is not a report",
+            Self::NoReport => {
+                "is empty, or contains text that is not a report, such as JSON, the marks of a \
+                 chat or a mail, or another encoding than UTF-8"
+            }
             Self::Cut => "is cut short",
             Self::Changed => "does not match its checksum",
         };
@@ -57,12 +59,10 @@ impl fmt::Display for Defect {
     }
 }
 
+/// A byte order mark counts as a space, because joined files have one before each report.
 fn words(text: &str) -> Vec<&str> {
-    let is_space = |c: char| c.is_whitespace() || matches!(c, '\u{feff}' | '>');
-    let is_fence =
-        |word: &str| (word.starts_with("```") || word.starts_with("~~~")) && !word.ends_with(MAGIC);
-    let words = text.split(is_space).filter(|word| !is_fence(word));
-    words.map(|word| word.trim_matches('`')).filter(|word| !word.is_empty()).collect()
+    let is_space = |c: char| c.is_whitespace() || c == '\u{feff}';
+    text.split(is_space).filter(|word| !word.is_empty()).collect()
 }
 
 fn checksum(words: &[&str]) -> String {
@@ -223,15 +223,20 @@ mod tests {
         for seed in 0..100 {
             let text = write(&survey(seed));
             let from_windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
-            let fenced = format!("```text\n{text}```\n");
-            let quoted = text.replace('\n', "\n> ");
-            for text in
-                [&text, &from_windows, &fenced, &quoted, &text.replace(' ', "\n  "), text.trim()]
-            {
+            for text in [&text, &from_windows, &text.replace(' ', "\n  "), text.trim()] {
                 assert_eq!(read(text), Ok(vec![survey(seed)]), "{text}");
             }
             let both = write(&survey(seed + 1)) + &from_windows;
             assert_eq!(read(&both), Ok(vec![survey(seed + 1), survey(seed)]));
+        }
+    }
+
+    #[test]
+    fn a_report_inside_other_text_is_rejected() {
+        let text = write(&survey(1));
+        let quoted = format!("> {}", text.replace('\n', "\n> "));
+        for text in [format!("```text\n{text}```\n"), quoted, format!("{{\"report\":{text:?}}}")] {
+            assert_eq!(read(&text), Err(Defect::NoReport), "{text}");
         }
     }
 
