@@ -3,7 +3,9 @@
 use std::fmt::Display;
 use std::path::Path;
 
-use raftcore_host::ErrorKind;
+use raftcore_host::{Error, ErrorKind};
+
+use crate::wording::for_tool;
 
 pub(crate) type Result<T> = std::result::Result<T, Failure>;
 
@@ -33,11 +35,13 @@ pub(crate) struct Failure {
     /// The cause of the failure and its remedy. Control characters in this text are escaped later,
     /// when it is printed.
     pub(crate) message: String,
+    /// The error of a call that a running host has not accepted.
+    pub(crate) refusal: Option<Error>,
 }
 
 impl Failure {
     pub(crate) fn new(code: Code, message: impl Into<String>) -> Self {
-        Self { code, message: message.into() }
+        Self { code, message: message.into(), refusal: None }
     }
 
     pub(crate) fn failed(message: impl Into<String>) -> Self {
@@ -53,39 +57,25 @@ impl Failure {
     }
 
     /// Converts an error that a running host has returned.
-    pub(crate) fn of_call(error: &raftcore_host::Error) -> Self {
+    pub(crate) fn of_call(mut error: Error) -> Self {
         let code = match error.kind {
             ErrorKind::OutcomeUnknown => Code::Unknown,
             ErrorKind::Misuse => Code::Usage,
             _ => Code::Failed,
         };
-        // Reword `CannotContinue` errors to name the host. The library's wording would suggest that
-        // the `raftcore` tool itself cannot continue.
-        if error.kind == ErrorKind::CannotContinue {
-            return Self::new(
-                code,
-                format!("the host cannot continue: {}", for_tool(&error.reason)),
-            );
-        }
-        Self::new(code, for_tool(&error.to_string()))
+        error.reason = for_tool(&error.reason);
+        let message = match error.kind {
+            // The library's wording would suggest that the tool itself cannot continue.
+            ErrorKind::CannotContinue => format!("the host cannot continue: {}", error.reason),
+            _ => error.to_string(),
+        };
+        Self { code, message, refusal: (error.kind == ErrorKind::NotAccepted).then_some(error) }
     }
 }
 
-/// Rewrites a library message for users of the tool: API names such as `add_member` are replaced
-/// with the matching `raftcore` commands.
-pub(crate) fn for_tool(text: &str) -> String {
-    // The phrases with "call" come from peers/handshake.rs, rules/waits.rs and
-    // group/running/calls.rs in raft-host/src/engine.
-    text.replace("call add_member", "run add_member")
-        .replace("add_member", "`raftcore members add`")
-        .replace("add_learner", "`raftcore members add --learner`")
-        .replace("call recover_lost_quorum", "run recover_lost_quorum")
-        .replace("recover_lost_quorum", "`raftcore recover`")
-}
-
 /// Converts the error of a library call that the tool made itself, on a folder or a backup.
-impl From<raftcore_host::Error> for Failure {
-    fn from(error: raftcore_host::Error) -> Self {
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
         Self::failed(error.reason)
     }
 }

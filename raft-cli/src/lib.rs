@@ -22,6 +22,7 @@ mod stopped;
 mod system;
 mod target;
 mod terminal;
+mod wording;
 
 use std::ffi::OsString;
 

@@ -82,7 +82,7 @@ impl Output {
 
     fn to_json(&self) -> String {
         let mut json = self.json.clone();
-        if let Some(Failure { code, message }) = &self.failure {
+        if let Some(Failure { code, message, .. }) = &self.failure {
             json["error"] = json!({ "code": *code as u8, "message": message });
         }
         // Escape the control characters that JSON allows in strings, because a terminal may

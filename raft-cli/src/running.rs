@@ -38,7 +38,7 @@ impl Running {
         let groups = if wanted.len() <= MAX_GROUPS { wanted.clone() } else { Vec::new() };
         let mut status = match send(&mut stream, &Request { call: Call::Status, groups, timeout })?
         {
-            Reply::Failed(error) => return Ok(Err(Failure::of_call(&error))),
+            Reply::Failed(error) => return Ok(Err(Failure::of_call(error))),
             Reply::Done(bytes) | Reply::Data(bytes) => serde_json::from_slice::<Value>(&bytes)?,
         };
         let groups = status.get_mut("groups").and_then(Value::as_array_mut);
@@ -191,7 +191,7 @@ impl Answers {
             }
             match Reply::read(&mut self.stream) {
                 Ok(Reply::Done(bytes)) => return Ok(bytes),
-                Ok(Reply::Failed(error)) => return Err(Failure::of_call(&error)),
+                Ok(Reply::Failed(error)) => return Err(Failure::of_call(error)),
                 Ok(Reply::Data(bytes)) => out.write_all(&bytes).map_err(|error| {
                     Failure::failed(format!("cannot write the backup: {error}"))
                 })?,
@@ -246,7 +246,7 @@ impl Results {
             entry["group"] = (*group).into();
             entry
         });
-        let failed = self.failed.iter().map(|(group, Failure { code, message })| {
+        let failed = self.failed.iter().map(|(group, Failure { code, message, .. })| {
             json!({ "group": group, "code": *code as u8, "message": message })
         });
         let done: Value = done.collect();

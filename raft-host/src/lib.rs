@@ -140,7 +140,7 @@ pub use crate::offline::lost_quorum::{
 #[doc(hidden)]
 pub use crate::offline::lost_quorum::{
     RecoveryPlan, Rejoining, inspect_survivor_on, open_survivor, plan_recovery_on,
-    recover_lost_quorum_on, recover_survivor_on, reporting_hosts,
+    recover_lost_quorum_on, recover_survivor_on, report_defect, reporting_hosts,
 };
 pub use crate::runtime::calls::Callback;
 pub use crate::runtime::pending::Pending;

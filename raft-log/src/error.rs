@@ -11,8 +11,18 @@ use raftcore::{Index, StorageError};
 
 use crate::platform;
 
-/// The cure for log files that the log had deleted, and that a copy of the folder still has.
-pub(crate) const LEFTOVERS: &str = "nothing is lost: move these leftover files out of the folder";
+/// The names of log files that the log had deleted, and that a copy of the folder still has.
+#[derive(Debug)]
+pub(crate) struct Leftovers(pub(crate) Vec<String>);
+
+impl fmt::Display for Leftovers {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let names = self.0.join(" ");
+        write!(f, "nothing is lost: move these leftover files out of the folder: {names}")
+    }
+}
+
+impl StdError for Leftovers {}
 
 /// The kind of an error, which tells the caller how to react. The numeric values are stable.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -113,8 +123,9 @@ impl Error {
     #[doc(hidden)]
     #[must_use]
     pub fn is_beyond_repair(&self) -> bool {
+        let cause = self.place().map_or(&self.source, |place| &place.cause);
         matches!(self.kind, ErrorKind::Damaged | ErrorKind::MissingFile)
-            && !self.to_string().contains(LEFTOVERS)
+            && !cause.as_ref().is_some_and(|cause| cause.is::<Leftovers>())
     }
 
     /// The operating system's error, if that is the cause.

@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use crate::batch::MAX_BATCH_BYTES;
 use crate::buffer::AlignedBytes;
 use crate::disk::{Disk, DiskFile};
-use crate::error::{Error, ErrorKind, LEFTOVERS};
+use crate::error::{Error, ErrorKind, Leftovers};
 use crate::folder::{Metrics, Options, Segment, Shared, State, lock};
 use crate::group::Groups;
 use crate::identity::{IDENTITY, Identity, LastFile, NEW_IDENTITY, cut_short};
@@ -229,9 +229,11 @@ impl Log {
             first = at.max(first + 1);
             let (leftovers, rest) = numbers.split_at(numbers.partition_point(|it| *it < first));
             let Err(next) = verify(rest) else {
-                let names: Vec<_> = leftovers.iter().copied().map(segment_name).collect();
-                let reason = format!("{LEFTOVERS}: {}", names.join(" "));
-                return Err(if rest.contains(&last) { error.because(reason) } else { error });
+                let names = Leftovers(leftovers.iter().copied().map(segment_name).collect());
+                if rest.contains(&last) {
+                    return Err(Error { source: Some(Arc::new(names)), ..error });
+                }
+                break;
             };
             failed = next;
         }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use raftcore_host::repair;
+use raftcore_host::repair::{CURE_FOR_UNDECODABLE, cure_for_command};
 use serde_json::Value;
 
 use crate::output::{all_named, items, named};
@@ -16,6 +16,11 @@ use crate::shell;
 const SILENT_SECONDS: f64 = 5.0;
 /// Stands for the option `--group` in advice that several groups may share.
 const GROUPS: &str = "\0";
+/// Follows a host's advice to add it again. That needs a quorum, and the host cannot know whether
+/// the group still has one.
+pub(super) const ABOUT_BEING_ADDED: &str = "Adding this host needs a leader, so start the members \
+    that are down. Only if too many folders are permanently lost, use `raftcore recover` \
+    (docs/src/lost-quorum.md).";
 
 /// The host ids of the voters that match a predicate.
 fn voters(group: &Value, fits: impl Fn(&Value) -> bool) -> Vec<&Value> {
@@ -107,20 +112,9 @@ fn without_quorum(group: &Value, host: &Value) -> Option<String> {
     })
 }
 
-/// If the host's message `reason` recommends `add_member`, returns a hint on recovering a lost
-/// quorum. `add_member` needs a quorum, and the host cannot know whether the group still has one.
-pub(super) fn about_being_added(reason: &str) -> Option<String> {
-    let advice = "Adding this host needs a leader, so start the members that are down. Only if \
-                  too many folders are permanently lost, use `raftcore recover` \
-                  (docs/src/lost-quorum.md).";
-    // The reasons with this word come from peers/handshake.rs and membership/founding.rs in
-    // raft-host/src/engine.
-    reason.contains("add_member").then(|| advice.to_owned())
-}
-
 /// Returns advice for a member that stopped because the application cannot decode a command.
 pub(super) fn about_undecodable(group: u64, index: u64, reason: &str) -> Option<String> {
-    let cure = repair::cure_if_undecodable(index, reason)?;
+    let cure = cure_for_command(index, reason).filter(|cure| *cure == CURE_FOR_UNDECODABLE)?;
     Some(format!("The program cannot decode command {index} of group {group}: {cure}."))
 }
 

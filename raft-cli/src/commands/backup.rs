@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use raftcore_host::engine::stored_groups;
-use raftcore_host::{BackupInfo, backup_stored_snapshot, check_backup, has_snapshot};
+use raftcore_host::{BackupInfo, ErrorDetail, backup_stored_snapshot, check_backup, has_snapshot};
 use raftcore_log::Folder;
 use serde_json::{Value, json};
 
@@ -64,8 +64,7 @@ pub(crate) fn backup(arguments: &Arguments<'_>) -> Result<Output> {
 /// Whether a damaged folder has an intact snapshot of the group. Says so if it is only a stub.
 fn can_back_up(folder: &Folder, group: u64) -> bool {
     let Err(error) = backup_stored_snapshot(folder, group, &mut io::sink()) else { return true };
-    // These words come from raft-host/src/engine/backups/source.rs.
-    if error.reason.contains("snapshots_on_demand") {
+    if error.detail == Some(ErrorDetail::SnapshotIsStub) {
         tell(&format!("Warning: {}.", error.reason));
     }
     false

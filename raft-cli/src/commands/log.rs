@@ -68,6 +68,8 @@ struct Failed {
     group: u64,
     index: u64,
     reason: String,
+    /// A folder stores only the cause. A running host has put the cure into `reason`.
+    cure: Option<&'static str>,
     command: Vec<u8>,
 }
 
@@ -85,6 +87,7 @@ impl Failed {
                         group,
                         index,
                         reason: cell(&status["stopped"]),
+                        cure: None,
                         command: Vec::new(),
                     });
                 }
@@ -92,7 +95,8 @@ impl Failed {
             Target::Stopped(stopped) => {
                 for (group, found) in stopped.failed_commands(&stopped.read()?)? {
                     let repair::FailedCommand { index, reason, command, .. } = found;
-                    all.push(Self { group, index, reason, command });
+                    let cure = repair::cure_for_command(index, &reason);
+                    all.push(Self { group, index, reason, cure, command });
                 }
             }
         }
@@ -108,7 +112,7 @@ impl Failed {
     }
 
     fn lines(&self) -> Vec<String> {
-        let Self { group, index, reason, command } = self;
+        let Self { group, index, reason, cure, command } = self;
         let shown = command[..command.len().min(SHOWN_BYTES)].escape_ascii();
         let rest = if command.len() > SHOWN_BYTES { "... (see `log show --raw`)" } else { "" };
         let mut lines = vec![
@@ -120,14 +124,7 @@ impl Failed {
             lines.push(advice);
             return lines;
         }
-        // A running host's reason has its own advice, but the one in a folder has only the cause.
-        if !reason.contains("in the guide") && !reason.contains("limit of open files") {
-            lines.push(
-                "The members' states may differ, so restart nothing before you read \"A member \
-                 stops at a command\" in the guide (docs/src/host-repairs.md)."
-                    .into(),
-            );
-        }
+        lines.extend(cure.map(|cure| format!("Advice: {cure}.")));
         if command.starts_with(PYTHON_MARK) {
             lines.push(
                 "The command is an encoded Python value. To decode it, call the group's \
@@ -258,19 +255,9 @@ mod tests {
     #[test]
     fn hint_on_decoding_a_failed_command_is_shown_only_for_python_commands() {
         for (command, has_hint) in [(&b"\xc1py1\xa1a"[..], true), (b"py1", false)] {
-            let failed =
-                Failed { group: 1, index: 1, reason: String::new(), command: command.into() };
+            let reason = String::new();
+            let failed = Failed { group: 1, index: 1, reason, cure: None, command: command.into() };
             assert_eq!(failed.lines().concat().contains("failed_command()"), has_hint);
         }
-    }
-
-    #[test]
-    fn a_reason_with_its_own_advice_gets_no_other() {
-        let warns = |reason: &str| {
-            let failed = Failed { group: 1, index: 2, reason: reason.into(), command: Vec::new() };
-            failed.lines().concat().contains("states may differ")
-        };
-        assert!(warns("the state machine failed"));
-        assert!(!warns("raise the limit of open files, and restart the program"));
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use raftcore_host::ErrorKind;
 use raftcore_host::control::Call;
 use serde_json::{Value, json};
 
@@ -14,8 +15,6 @@ use crate::running::{Results, Running};
 use crate::target::Target;
 use crate::terminal::{confirm, tell};
 
-/// How the host's error begins if an added host refuses. raft-host/src/types/error.rs writes it.
-const NOT_ACCEPTED: &str = "not accepted: ";
 /// The time after a refusal until the tool asks again.
 const PAUSE: Duration = Duration::from_millis(250);
 
@@ -83,19 +82,21 @@ fn wait_for_role(running: &mut Running, call: &Call, groups: &[u64]) -> Results 
     let mut shown = BTreeSet::new();
     loop {
         let mut results = running.call("waiting for the host", call, groups);
-        let first = results.failed.first().map(|(_, failure)| &failure.message);
-        let refusal = first.and_then(|message| message.strip_prefix(NOT_ACCEPTED));
+        let refusal = results.failed.first().and_then(|(_, failure)| failure.refusal.as_ref());
         running.timeout = timeout.saturating_sub(began.elapsed() + PAUSE);
         let Some(refusal) = refusal.filter(|_| running.timeout >= PAUSE) else {
             // The host stays added, and may still get its role.
             for (_, failure) in &mut results.failed {
-                let message = failure.message.replacen(NOT_ACCEPTED, "the outcome is unknown: ", 1);
-                *failure = Failure::new(Code::Unknown, message);
+                if let Some(mut error) = failure.refusal.take() {
+                    error.kind = ErrorKind::OutcomeUnknown;
+                    failure.message = error.to_string();
+                }
+                failure.code = Code::Unknown;
             }
             return results;
         };
-        if shown.insert(refusal.to_owned()) {
-            tell(&format!("Still waiting, despite this refusal: {refusal}"));
+        if shown.insert(refusal.explanation()) {
+            tell(&format!("Still waiting, despite this refusal: {}", refusal.explanation()));
         }
         std::thread::sleep(PAUSE);
     }

@@ -8,11 +8,12 @@ use serde_json::{Value, json};
 
 use super::advice;
 use crate::arguments::Arguments;
-use crate::failure::{Failure, Result, for_tool};
+use crate::failure::{Failure, Result};
 use crate::output::{Output, all_named, cell, items, named, table};
 use crate::running::{Running, id_of};
 use crate::stopped::Stopped;
 use crate::target::Target;
+use crate::wording::{advises_adding, for_tool};
 
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// Warn about a certificate that expires within this many days. The alert rules in examples/deploy
@@ -148,9 +149,7 @@ fn troubles(status: &Value) -> Vec<String> {
     // member cannot be added without a quorum.
     let is_outdated = |warning: &Value| {
         let mut groups = items(&status["groups"]).iter();
-        // The warnings with this word come from rules/invitations.rs, membership/founding.rs and
-        // group/pending_member.rs in raft-host/src/engine.
-        cell(&warning["text"]).contains("add_member")
+        advises_adding(&cell(&warning["text"]))
             && groups.any(|group| id_of(group) == id_of(warning) && advice::lacks_quorum(group))
     };
     let warnings = items(&status["warnings"]).iter().filter(|it| !is_outdated(it));
@@ -222,7 +221,7 @@ fn remarks(group: &Value) -> Vec<String> {
     let mut remarks = Vec::new();
     if let Some(reason) = group["stopped"].as_str() {
         remarks.push(format!("Group {id} has stopped: {}", for_tool(reason)));
-        remarks.extend(advice::about_being_added(reason));
+        remarks.extend(advises_adding(reason).then(|| advice::ABOUT_BEING_ADDED.to_owned()));
     }
     let skipped = items(&group["skipped_commands"]);
     if let Some(index) = group["failed_command"].as_u64()
@@ -265,7 +264,7 @@ fn of_stopped(stopped: &Stopped) -> Result<Output> {
         .line(format!("{name} is not running. This status was read from its folder."))
         .lines(unfinished.map(|reason| format!("The host cannot start: {reason}.")))
         .lines(refusal.as_deref().map(refused))
-        .lines(refusal.as_deref().and_then(advice::about_being_added))
+        .lines(refusal.map(|_| advice::ABOUT_BEING_ADDED.to_owned()))
         .line("")
         .table(header, groups.iter().map(|group| header.map(|field| cell(&group[field]))));
     let cures =
@@ -311,8 +310,10 @@ mod tests {
 
     #[test]
     fn status_prints_a_warning_with_its_age_and_with_cli_commands_instead_of_api_names() {
-        let warning = json!({ "group": 3, "seconds_ago": 200, "text": "call add_member" });
-        let expected = "Warning about group 3, 3 min ago: run `raftcore members add`";
+        let text = "host 2 is a learner: call add_member";
+        let warning = json!({ "group": 3, "seconds_ago": 200, "text": text });
+        let expected =
+            "Warning about group 3, 3 min ago: host 2 is a learner: run `raftcore members add`";
         assert_eq!(troubles(&json!({ "warnings": [warning] })), [expected]);
     }
 }

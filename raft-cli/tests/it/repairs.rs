@@ -36,6 +36,38 @@ fn assert_goes_on(mut site: Site) {
     site.until("status 1").says("Group 1 skips command 2.");
 }
 
+/// Returns a test cluster whose only group has stopped with this error of the state machine.
+fn site_that_raised(error: &str) -> Site {
+    let site = Site::started(1);
+    drop(site.group(1, 1).propose_async(format!("raise {error}")));
+    site.until_it("status 1 --json", |ran| ran.each("failed_command") == [1]);
+    site
+}
+
+#[test]
+fn the_error_of_a_program_is_shown_as_it_is_and_does_not_change_the_advice() {
+    let error = "KeyError('add_member: call add_learner or recover_lost_quorum, as in the guide')";
+    let mut site = site_that_raised(error);
+    for (code, line) in [(0, "status 1"), (1, "alive 1"), (1, "snapshot 1"), (0, "log show 1")] {
+        let ran = site.expect(code, line);
+        ran.says(error);
+        assert!(!ran.text().contains("Adding this host"));
+    }
+    site.stop(1);
+    site.expect(0, "log show 1").says("states may differ");
+}
+
+#[test]
+fn a_lack_of_descriptors_gets_one_advice_whether_the_host_runs_or_not() {
+    let mut site = site_that_raised("Too many open files");
+    let running = site.expect(0, "log show 1").text();
+    site.stop(1);
+    for text in [running, site.expect(0, "log show 1").text()] {
+        assert_eq!(text.matches("raise the limit of open files").count(), 1);
+        assert!(!text.contains("states may differ"));
+    }
+}
+
 #[test]
 fn after_a_decode_failure_the_tool_advises_running_a_program_that_can_decode_the_command() {
     let mut site = Site::started(1);

@@ -21,7 +21,8 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
 pub(crate) static GATE: Mutex<()> = Mutex::new(());
 
 /// A test state machine that appends each command to a byte string. The command "unknown" and
-/// commands that start with "fail" return an error. The command "host" appends the host's id.
+/// commands that start with "fail" return an error, and "raise TEXT" returns that text as an error.
+/// The command "host" appends the host's id.
 #[derive(Default)]
 pub(crate) struct Text {
     bytes: Vec<u8>,
@@ -36,6 +37,9 @@ impl StateMachine for Text {
         }
         if command.starts_with(b"fail") {
             return Err(ApplyError::Failed("on purpose \u{1b}[2J".to_owned()));
+        }
+        if let Some(reason) = command.strip_prefix(b"raise ") {
+            return Err(ApplyError::Failed(String::from_utf8_lossy(reason).into()));
         }
         if command == b"wait at the gate" && self.host != 1 {
             drop(GATE.lock());

@@ -11,7 +11,7 @@ use crate::runtime::calls::Callback;
 use crate::runtime::check_members;
 use crate::runtime::pending::{Pending, blocking};
 use crate::runtime::verifier::schedule::Wish;
-use crate::types::error::{Answer, Error};
+use crate::types::error::{Answer, Error, ErrorKind};
 use crate::types::lock;
 use crate::types::state_machine::StateMachine;
 
@@ -122,8 +122,8 @@ impl Host {
         start_all(groups, open, move |answers| {
             let failed = answers.iter().zip(ids).find_map(|(answer, id)| {
                 let error = answer.as_ref().err()?;
-                // This prefix comes from raft-host/src/engine/host/requests.rs.
-                let is_named = error.reason.starts_with(&format!("group {id} "));
+                // An error about the id itself names the group already.
+                let is_named = error.kind == ErrorKind::Misuse;
                 let name = if is_named { String::new() } else { format!("group {id}: ") };
                 Some(Error { reason: name + &error.reason, ..error.clone() })
             });

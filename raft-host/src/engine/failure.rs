@@ -164,44 +164,44 @@ impl fmt::Display for Failure {
             ),
             Self::InCommand { command, cause, .. } => {
                 let reason = cause.to_string();
-                // These words come from python/raftcore/_host/sqlite, with their cure.
-                if reason.contains(". Do not skip a command: ") {
-                    return write!(f, "command {command} cannot be applied: {reason}");
+                write!(f, "command {command} cannot be applied")?;
+                if let Some(cure) = cure_for_command(*command, &reason) {
+                    write!(f, " ({cure})")?;
                 }
-                let cure = cure_if_undecodable(*command, &reason)
-                    .or_else(|| cure_if_out_of_descriptors(&reason))
-                    .unwrap_or(CURE_FOR_STOP);
-                write!(f, "command {command} cannot be applied ({cure}): {reason}")
+                write!(f, ": {reason}")
             }
             Self::InEntry(index, cause) => write!(f, "entry {index}: {cause}"),
         }
     }
 }
 
-/// Returns advice for the operator if `reason` reports that the state machine cannot decode this
-/// command.
+/// The advice when the state machine cannot decode a command.
+pub const CURE_FOR_UNDECODABLE: &str = "it may have been acknowledged, so start a program that \
+    knows it, such as the one that proposed it";
+
+/// Returns advice for a command at which the state machine has failed, or `None` if `reason` has
+/// its own.
 ///
-/// This function matches on the text of the error, because no structured error is available. State
-/// machines of all languages and releases report only a string, and a stopped host's data folder
-/// stores only that string.
+/// This function searches the text, because state machines report only a string through the C ABI,
+/// and a data folder stores only that string.
 #[must_use]
-pub fn cure_if_undecodable(command: u64, reason: &str) -> Option<&'static str> {
+pub fn cure_for_command(command: u64, reason: &str) -> Option<&'static str> {
+    // These words come from python/raftcore/_host/sqlite.
+    if reason.contains(". Do not skip a command: ") {
+        return None;
+    }
     // These words come from raft-host/src/typed/machine.rs, python/src/host/machine.rs,
     // bindings/go/host/typed.go and include/raftcore/typed.hpp.
-    reason.contains(&format!("command {command} cannot be decoded")).then_some(
-        "it may have been acknowledged, so start a program that knows it, such as the one that \
-         proposed it",
-    )
-}
-
-/// Returns advice if `reason` has the system's words for a lack of file descriptors. That can stop
-/// every member at a healthy command.
-fn cure_if_out_of_descriptors(reason: &str) -> Option<&'static str> {
+    if reason.contains(&format!("command {command} cannot be decoded")) {
+        return Some(CURE_FOR_UNDECODABLE);
+    }
+    // A lack of file descriptors can stop every member at a healthy command. These are the system's
+    // words for it, and the second text is musl's.
     let reason = reason.to_lowercase();
-    // The second text is musl's.
-    let texts = ["too many open files", "no file descriptors available"];
-    let is_reported = texts.iter().any(|text| reason.contains(text));
-    is_reported.then_some("raise the limit of open files, and restart the program")
+    if reason.contains("too many open files") || reason.contains("no file descriptors available") {
+        return Some("raise the limit of open files, and restart the program");
+    }
+    Some(CURE_FOR_STOP)
 }
 
 impl From<raftcore_log::Error> for Failure {

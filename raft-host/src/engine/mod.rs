@@ -62,8 +62,6 @@ pub use self::backups::stored_groups;
 pub(crate) use self::backups::{Opened, Unread, raised_term};
 pub(crate) use self::disk::open_group;
 pub use self::environment::{Ask, Awaited, Certificate, Environment, Request};
-#[doc(hidden)]
-pub use self::failure::cure_if_undecodable;
 pub(crate) use self::failure::{guarded, panic_text};
 pub(crate) use self::formats::command::MAX_REQUEST_ID_BYTES;
 pub use self::formats::command::{CommandKind, MAX_COMMAND_BYTES, add_member, session_command};

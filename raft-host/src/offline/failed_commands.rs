@@ -7,8 +7,8 @@ use std::path::Path;
 use raftcore::Storage;
 use raftcore_log::Folder;
 
-pub use crate::engine::cure_if_undecodable;
 use crate::engine::failure::Failure;
+pub use crate::engine::failure::{CURE_FOR_UNDECODABLE, cure_for_command};
 use crate::engine::replay_file::{CRASHES_TO_BLAME, Span, Suspect, read_suspects};
 use crate::engine::{Failed, GroupRecords, HOST_GROUP, HostRecords, Repairs, Unfinished};
 use crate::types::error::Error;

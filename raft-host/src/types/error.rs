@@ -46,6 +46,12 @@ pub enum ErrorDetail {
     /// For the bindings: another host or program has the data folder open.
     #[doc(hidden)]
     FolderLocked,
+    /// For the CLI: the snapshot to back up is a stub.
+    #[doc(hidden)]
+    SnapshotIsStub,
+    /// For the CLI: two survivors have different histories of a group.
+    #[doc(hidden)]
+    TwoHistories,
 }
 
 /// Why a call failed.
@@ -84,7 +90,11 @@ impl Error {
 
     pub(crate) fn request_id_reused() -> Self {
         let reason = "this request id was used for another command: give each command its own id";
-        Self { detail: Some(ErrorDetail::RequestIdReused), ..Self::misuse(reason) }
+        Self::misuse(reason).with_detail(ErrorDetail::RequestIdReused)
+    }
+
+    pub(crate) fn with_detail(self, detail: ErrorDetail) -> Self {
+        Self { detail: Some(detail), ..self }
     }
 
     pub(crate) fn stopped(reason: impl Into<String>) -> Self {
@@ -93,7 +103,7 @@ impl Error {
 
     pub(crate) fn host_closed() -> Self {
         // Python's workers of 0.1.9 wait for the next owner if they find these words.
-        Self { detail: Some(ErrorDetail::HostClosed), ..Self::stopped("the host is closed") }
+        Self::stopped("the host is closed").with_detail(ErrorDetail::HostClosed)
     }
 
     pub(crate) fn rejected(rejection: Vec<u8>) -> Self {
@@ -115,7 +125,6 @@ impl Error {
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // raft-cli/src/commands/members.rs matches the prefix "not accepted: ".
         f.write_str(match self.kind {
             ErrorKind::NotAccepted => "not accepted",
             ErrorKind::OutcomeUnknown => "the outcome is unknown",

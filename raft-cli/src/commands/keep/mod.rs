@@ -18,11 +18,12 @@ use raftcore_host::control::MAX_GROUPS;
 use serde_json::Value;
 
 use crate::arguments::Arguments;
-use crate::failure::{Failure, Result, for_tool};
+use crate::failure::{Failure, Result};
 use crate::output::Output;
 use crate::running::Running;
 use crate::target::Target;
 use crate::terminal::tell;
+use crate::wording::for_tool;
 pub(crate) use leave::leave_if_unlisted;
 use list::List;
 use plan::{Cause, Change, Watch};

@@ -7,8 +7,8 @@ mod reports;
 
 use std::path::{Path, PathBuf};
 
-use raftcore_host::{RecoveryAction, RecoveryPlan, RecoveryStep, reporting_hosts};
-use raftcore_host::{inspect_survivor_on, open_survivor, recover_survivor_on};
+use raftcore_host::{ErrorDetail, RecoveryAction, RecoveryPlan, RecoveryStep, reporting_hosts};
+use raftcore_host::{inspect_survivor_on, open_survivor, recover_survivor_on, report_defect};
 use serde_json::{Value, json};
 
 use crate::arguments::Arguments;
@@ -36,13 +36,17 @@ pub(crate) fn inspect(arguments: &Arguments<'_>) -> Result<Output> {
 pub(crate) fn carry_out(arguments: &Arguments<'_>) -> Result<Output> {
     let stopped = Target::stopped(&arguments.folder())?;
     let paths: Vec<PathBuf> = arguments.values("REPORT");
-    let given = paths.iter().map(|path| reports::read(path)).collect::<Result<Vec<_>>>()?;
+    let given = paths.iter().map(|path| read_report(path)).collect::<Result<Vec<_>>>()?;
     let given: Vec<&str> = given.iter().map(String::as_str).collect();
     let folder = stopped.read_survivor()?;
     let progress = Progress::start("reading the snapshots", 0);
     let chosen = arguments.groups();
-    let plan = RecoveryPlan::of(&folder, &given, &chosen);
-    let mut plan = plan.map_err(|it| with_path(&it.reason, &paths))?;
+    let mut plan = RecoveryPlan::of(&folder, &given, &chosen).map_err(|mut error| {
+        if error.detail == Some(ErrorDetail::TwoHistories) {
+            error.reason += ". Or choose other groups with --group";
+        }
+        error
+    })?;
     drop((folder, progress));
     // The data folder could change while the user reads the confirmation prompt. To detect that,
     // also pass `own_report`, which describes the folder as it was before the prompt. The recovery
@@ -111,17 +115,10 @@ fn outcome(plan: &RecoveryPlan, folder: &Path, next: Vec<String>) -> Vec<String>
     lines
 }
 
-/// Converts a library error that refers to a report by number ("report 2 ...") into a failure that
-/// names the report's file.
-fn with_path(reason: &str, paths: &[PathBuf]) -> Failure {
-    // Both "report N " and "histories" come from raft-host/src/offline/lost_quorum/survivor.rs.
-    let named = (1..).zip(paths).find_map(|(number, path)| {
-        let flaw = reason.strip_prefix(&format!("report {number} "))?;
-        Some(Failure::at(path, format!("this report {flaw}")))
-    });
-    let hint =
-        if reason.contains("histories") { ". Or choose other groups with --group" } else { "" };
-    named.unwrap_or_else(|| Failure::failed(format!("{reason}{hint}")))
+/// Reads a report. An error names the report's file.
+fn read_report(path: &Path) -> Result<String> {
+    let text = reports::read(path)?;
+    report_defect(&text).map_or(Ok(text), |it| Err(Failure::at(path, format!("this report {it}"))))
 }
 
 fn output(plan: &RecoveryPlan, folder: &Path) -> Output {

@@ -11,7 +11,7 @@ use crate::engine::failure::Failure;
 use crate::engine::formats::backup::{self, CopyError, Header};
 use crate::engine::ids::GroupId;
 use crate::engine::state::prefix;
-use crate::types::error::Error;
+use crate::types::error::{Error, ErrorDetail};
 use crate::types::lock;
 
 /// A snapshot that is open for reading. It stays readable even if a newer snapshot replaces it or
@@ -46,12 +46,12 @@ impl Source {
         })?;
         // An unreadable snapshot is reported when it is copied.
         if prefix::is_stub(&mut source.snapshot).unwrap_or(false) {
-            // raft-cli/src/commands/backup.rs matches "snapshots_on_demand".
-            return Err(Error::not_accepted(format!(
+            let reason = format!(
                 "the last snapshot of group {group} is a stub of `snapshots_on_demand`, so only \
                  the database has the state. Back up a running member, with --local if there is \
                  no quorum. If no member can start, export the database"
-            )));
+            );
+            return Err(Error::not_accepted(reason).with_detail(ErrorDetail::SnapshotIsStub));
         }
         Ok(source)
     }

@@ -300,7 +300,6 @@ impl Engine {
     ) -> Result<(), Error> {
         check_group_id(id)?;
         if self.groups.get(id).is_some() {
-            // raft-host/src/api/opening.rs matches the prefix "group N ".
             return Err(Error::misuse(format!("group {id} is open already")));
         }
         self.groups.insert(id, Group::open(id, (machine, members), caller, &mut self.context));

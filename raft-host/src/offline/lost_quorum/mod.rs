@@ -20,7 +20,7 @@ use raftcore_log::{ErrorKind, Folder, Options};
 pub use self::plan::{RecoveryAction, RecoveryPlan, RecoveryStep, Rejoining};
 pub use self::survivor::{
     inspect_survivor, inspect_survivor_on, plan_recovery, plan_recovery_on, recover_survivor,
-    recover_survivor_on, reporting_hosts,
+    recover_survivor_on, report_defect, reporting_hosts,
 };
 use crate::engine::{Continued, HostRecords, LastRecovery};
 use crate::runtime::random;

@@ -12,7 +12,7 @@ use super::plan::{RecoveryAction, RecoveryPlan, RecoveryStep, action, name};
 use super::survey::{of_host, survey};
 use super::{RandomAndTime, Recovered, open_survivor, random_and_time, report, warn};
 use crate::engine::{HostRecords, LastRecovery, Unfinished};
-use crate::types::error::Error;
+use crate::types::error::{Error, ErrorDetail};
 
 /// Returns a report on the data folder of a stopped host, to pass to [`recover_survivor`] on the
 /// other survivors. The report is a few lines of ASCII text, and contains no application data. The
@@ -124,6 +124,13 @@ pub fn reporting_hosts(reports: &[&str]) -> Result<Vec<Option<u64>>, Error> {
     Ok(read_reports(reports)?.iter().map(|survey| survey.host).collect())
 }
 
+/// For the CLI: what is wrong with the text of a report, such as "is cut short", and the cure.
+#[doc(hidden)]
+#[must_use]
+pub fn report_defect(text: &str) -> Option<String> {
+    report::read(text).err().map(|defect| defect.to_string())
+}
+
 /// The survivors' reports, which all machines share, and the recovery decisions made from them.
 struct Situation {
     /// One summary per surviving folder, in the same order on every machine.
@@ -185,12 +192,12 @@ impl Situation {
         }
         let decisions = decide(&surveys, chosen).map_err(|TwoHistories { group, folders }| {
             let [one, other] = folders.map(|place| name(&surveys[place]));
-            // raft-cli/src/commands/recover/mod.rs matches "histories".
             Error::misuse(format!(
                 "{one} and {other} have different histories of group {group}: they belong to two \
                  clusters, or one was recovered already. Use the same reports everywhere, or \
                  join on a new folder and keep the old one"
             ))
+            .with_detail(ErrorDetail::TwoHistories)
         })?;
         Ok(Self { surveys, own: place, chosen: chosen.to_vec(), decisions, done: None })
     }
@@ -345,7 +352,6 @@ fn read_reports(reports: &[&str]) -> Result<Vec<Survey>, Error> {
     let mut surveys: Vec<Survey> = Vec::new();
     for (number, text) in (1..).zip(reports) {
         let read = report::read(text);
-        // raft-cli/src/commands/recover/mod.rs matches the prefix "report N ".
         for survey in read.map_err(|defect| Error::misuse(format!("report {number} {defect}")))? {
             match surveys.iter().find(|known| known.folder == survey.folder) {
                 None => surveys.push(survey),
