@@ -81,8 +81,8 @@ pub(crate) fn explain(error: &io::Error) -> String {
         io::ErrorKind::PermissionDenied => "run the tool as a user who may write the folder",
         io::ErrorKind::Unsupported => "on Windows the tool works only on a stopped host",
         io::ErrorKind::NotFound => {
-            "the program is starting or closing, has the option `control` off, could not open its \
-             control socket (see its warnings), or uses an older release"
+            "the program is starting or closing, has the option `control` off, or could not open \
+             its control socket (see its warnings)"
         }
         io::ErrorKind::ConnectionRefused => {
             "the program is starting or closing, or runs in another container or network \

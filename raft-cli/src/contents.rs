@@ -70,7 +70,7 @@ impl Contents {
     }
 
     /// Reads the folder's `contents.txt`. Returns `None` if there is no such file, as in backups
-    /// made by release 0.1.2.
+    /// made by release 0.1.2, which must still restore.
     pub(crate) fn read(folder: &Path) -> Result<Option<Self>> {
         let path = folder.join(FILE);
         if path.symlink_metadata().is_err_and(|it| it.kind() == io::ErrorKind::NotFound) {

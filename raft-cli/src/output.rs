@@ -40,6 +40,11 @@ impl Output {
         lines.into_iter().fold(self, Self::line)
     }
 
+    /// Adds the lines after an empty one, if there are any.
+    pub(crate) fn paragraph(self, lines: Vec<String>) -> Self {
+        if lines.is_empty() { self } else { self.line("").lines(lines) }
+    }
+
     pub(crate) fn table<const N: usize>(
         self,
         header: [&str; N],

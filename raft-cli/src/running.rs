@@ -4,14 +4,15 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use raftcore_host::control::{Call, MAX_GROUPS, Reply, Request};
+use raftcore_host::Status;
+use raftcore_host::control::{Call, HostStatus, MAX_GROUPS, Reply, Request};
 use serde_json::{Value, json};
 
 use crate::arguments::Arguments;
 use crate::channel::{self, Stream};
 use crate::failure::{Code, Failure, Result};
 use crate::folder::unreachable;
-use crate::output::{Output, items, named};
+use crate::output::{Output, named};
 use crate::terminal::Progress;
 
 /// How much longer than a call's timeout the tool waits for the host's response.
@@ -24,30 +25,30 @@ pub(crate) struct Running {
     pub(crate) folder: PathBuf,
     pub(crate) timeout: Duration,
     /// The host's id and address, and the status of each group that the command applies to.
-    pub(crate) status: Value,
+    pub(crate) status: Box<HostStatus>,
     /// The groups of `--group` that the host has not opened.
     pub(crate) unopened: Vec<u64>,
 }
 
 impl Running {
-    /// Requests the host's status. The outer `Result` reports connection errors and a response that
-    /// cannot be decoded. The inner one reports all other failures.
+    /// Requests the host's status. The outer `Result` reports connection errors, and the inner one
+    /// all other failures.
     pub(crate) fn new(mut stream: Stream, arguments: &Arguments<'_>) -> io::Result<Result<Self>> {
         let wanted = arguments.groups();
         let timeout = arguments.timeout();
         let groups = if wanted.len() <= MAX_GROUPS { wanted.clone() } else { Vec::new() };
-        let mut status = match send(&mut stream, &Request { call: Call::Status, groups, timeout })?
-        {
-            Reply::Failed(error) => return Ok(Err(Failure::of_call(error))),
-            Reply::Done(bytes) | Reply::Data(bytes) => serde_json::from_slice::<Value>(&bytes)?,
+        let _ = Request { call: Call::Status, groups, timeout }.write(&mut stream);
+        let status = match Reply::read(&mut stream)? {
+            Reply::Failed(error) => Err(Failure::of_call(error)),
+            Reply::Done(bytes) | Reply::Data(bytes) => parse_status(&bytes),
         };
-        let groups = status.get_mut("groups").and_then(Value::as_array_mut);
-        let groups = groups.ok_or(io::ErrorKind::InvalidData)?;
-        groups.retain(|group| wanted.is_empty() || wanted.binary_search(&id_of(group)).is_ok());
-        groups.sort_by_key(id_of);
-        let unopened = wanted.into_iter().filter(|id| find_group(groups, *id).is_none()).collect();
-        status["is_running"] = true.into();
-        Ok(Ok(Self { folder: arguments.folder(), timeout, status, unopened }))
+        Ok(status.map(|mut status| {
+            let groups = &mut status.groups;
+            groups.retain(|it| wanted.is_empty() || wanted.binary_search(&it.group).is_ok());
+            let unopened =
+                wanted.into_iter().filter(|id| find_group(groups, *id).is_none()).collect();
+            Self { folder: arguments.folder(), timeout, status, unopened }
+        }))
     }
 
     /// Fails unless the host has opened all groups of `--group`.
@@ -59,8 +60,8 @@ impl Running {
     }
 
     /// The status of each group, sorted by id.
-    pub(crate) fn groups(&self) -> &[Value] {
-        items(&self.status["groups"])
+    pub(crate) fn groups(&self) -> &[Status] {
+        &self.status.groups
     }
 
     /// Returns the ids of the groups that the command applies to. Fails if there are none.
@@ -71,19 +72,13 @@ impl Running {
         Ok(self.ids_where(|_| true))
     }
 
-    pub(crate) fn ids_where(&self, fits: impl Fn(&Value) -> bool) -> Vec<u64> {
-        self.groups().iter().filter(|group| fits(group)).map(id_of).collect()
-    }
-
-    /// The open groups of which this host is no longer a member, sorted.
-    pub(crate) fn left(&self) -> Vec<u64> {
-        items(&self.status["left_groups"]).iter().filter_map(Value::as_u64).collect()
+    pub(crate) fn ids_where(&self, fits: impl Fn(&Status) -> bool) -> Vec<u64> {
+        self.groups().iter().filter(|group| fits(group)).map(|it| it.group).collect()
     }
 
     /// The groups that the command applies to, without those that this host has left.
     pub(crate) fn staying(&self) -> Vec<u64> {
-        let left = self.left();
-        self.ids_where(|group| left.binary_search(&id_of(group)).is_err())
+        self.ids_where(|it| self.status.left_groups.binary_search(&it.group).is_err())
     }
 
     /// Sends a call to these groups in batches, and stops after the first batch with a failure.
@@ -152,9 +147,12 @@ impl Running {
     }
 }
 
-fn send(stream: &mut Stream, request: &Request) -> io::Result<Reply> {
-    let _ = request.write(stream);
-    Reply::read(stream)
+/// A missing field is an error, so that `members keep` never acts on a made-up value.
+fn parse_status(bytes: &[u8]) -> Result<Box<HostStatus>> {
+    serde_json::from_slice(bytes).map_err(|error| {
+        let cure = "use the tool of the host's release";
+        Failure::failed(format!("cannot decode the host's status ({error}): {cure}"))
+    })
 }
 
 fn parse(bytes: &[u8]) -> Result<Value> {
@@ -162,13 +160,9 @@ fn parse(bytes: &[u8]) -> Result<Value> {
     serde_json::from_slice(bytes).map_err(|error| Failure::new(Code::Unknown, failed(error)))
 }
 
-pub(crate) fn id_of(group: &Value) -> u64 {
-    group["group"].as_u64().unwrap_or(0)
-}
-
 /// Finds a group in the groups of a host's status, which are sorted by id.
-pub(crate) fn find_group(groups: &[Value], id: u64) -> Option<&Value> {
-    groups.binary_search_by_key(&id, id_of).ok().map(|place| &groups[place])
+pub(crate) fn find_group(groups: &[Status], id: u64) -> Option<&Status> {
+    groups.binary_search_by_key(&id, |it| it.group).ok().map(|place| &groups[place])
 }
 
 /// The responses to one request.
@@ -260,5 +254,41 @@ impl Results {
         let groups: Vec<u64> = self.done.iter().map(|(group, _)| *group).collect();
         let line = (!groups.is_empty()).then(|| format!("{what} {}.", named("group", &groups)));
         self.output(field).lines(line)
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use raftcore_host::MemberStatus;
+
+    use super::*;
+
+    fn over(mut defaults: Value, given: &Value) -> Value {
+        defaults.as_object_mut().unwrap().extend(given.as_object().unwrap().clone());
+        defaults
+    }
+
+    /// Decodes a group's status as the tool does. The fields that are not given have defaults.
+    pub(crate) fn group_status(given: &Value) -> Status {
+        let mut group = over(json!(Status::default()), given);
+        for member in group["members"].as_array_mut().unwrap() {
+            *member = over(json!(MemberStatus::default()), member);
+        }
+        serde_json::from_value(group).unwrap()
+    }
+
+    #[test]
+    fn a_status_that_lacks_a_number_is_refused() {
+        let groups = vec![group_status(&json!({ "members": [{}] }))];
+        let whole = json!(HostStatus { groups, ..HostStatus::default() });
+        parse_status(whole.to_string().as_bytes()).unwrap();
+        let own = ["group", "host", "member", "term", "last", "applied"].map(|it| ("", it));
+        let members = ["host", "member"].map(|it| ("/members/0", it));
+        for (place, field) in own.into_iter().chain(members) {
+            let mut status = whole.clone();
+            status["groups"][0].pointer_mut(place).unwrap().as_object_mut().unwrap().remove(field);
+            let message = parse_status(status.to_string().as_bytes()).unwrap_err().message;
+            assert!(message.contains(&format!("missing field `{field}`")), "{message}");
+        }
     }
 }

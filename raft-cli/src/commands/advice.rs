@@ -3,17 +3,18 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::time::Duration;
 
+use raftcore_host::control::HostStatus;
 use raftcore_host::repair::{CURE_FOR_UNDECODABLE, cure_for_command};
-use serde_json::Value;
+use raftcore_host::{MemberStatus, Status};
 
-use crate::output::{all_named, items, named};
-use crate::running::id_of;
+use crate::output::{all_named, named};
 use crate::shell;
 
-/// A host counts as unreachable after this many seconds without contact. Even idle hosts stay in
-/// contact, because they ping each other.
-const SILENT_SECONDS: f64 = 5.0;
+/// A host counts as unreachable after this time without contact. Even idle hosts stay in contact,
+/// because they ping each other.
+const SILENCE: Duration = Duration::from_secs(5);
 /// Stands for the option `--group` in advice that several groups may share.
 const GROUPS: &str = "\0";
 /// Follows a host's advice to add it again. That needs a quorum, and the host cannot know whether
@@ -23,36 +24,35 @@ pub(super) const ABOUT_BEING_ADDED: &str = "Adding this host needs a leader, so 
     (docs/src/lost-quorum.md).";
 
 /// The host ids of the voters that match a predicate.
-fn voters(group: &Value, fits: impl Fn(&Value) -> bool) -> Vec<&Value> {
-    let members = items(&group["members"]).iter();
-    members.filter(|it| it["is_voter"] == true && fits(it)).map(|it| &it["host"]).collect()
+fn voters(group: &Status, fits: impl Fn(&MemberStatus) -> bool) -> Vec<u64> {
+    group.members.iter().filter(|it| it.is_voter && fits(it)).map(|it| it.host).collect()
 }
 
-fn is_lost(member: &Value) -> bool {
-    member["is_lost"] == true
+const fn is_lost(member: &MemberStatus) -> bool {
+    member.is_lost
 }
 
 /// Whether the voters that still have their data are less than a majority.
-fn is_quorum_lost(group: &Value) -> bool {
+fn is_quorum_lost(group: &Status) -> bool {
     let lost = voters(group, is_lost).len();
     lost > 0 && 2 * lost >= voters(group, |_| true).len()
 }
 
 /// Whether this member is running but sees no quorum, so that membership changes cannot succeed.
-pub(super) fn lacks_quorum(group: &Value) -> bool {
-    let is_running = group["stopped"].is_null() && !items(&group["members"]).is_empty();
-    is_running && (group["leader"].is_null() || is_quorum_lost(group))
+pub(super) fn lacks_quorum(group: &Status) -> bool {
+    let is_running = group.stopped.is_none() && !group.members.is_empty();
+    is_running && (group.leader.is_none() || is_quorum_lost(group))
 }
 
 /// Returns advice for the operator about members that have lost their disk or are unreachable.
 /// Groups with the same trouble share one line.
-pub(super) fn about_members(groups: &[Value], host: &Value, folder: &Path) -> Vec<String> {
+pub(super) fn about_members(host: &HostStatus, folder: &Path) -> Vec<String> {
     let mut all: BTreeMap<String, Vec<u64>> = BTreeMap::new();
-    for group in groups {
-        let lost = items(&group["members"]).iter().filter(|member| is_lost(member));
+    for group in &host.groups {
+        let lost = group.members.iter().filter(|member| member.is_lost);
         let lost = lost.map(|member| about_lost(member, group, folder));
         for advice in lost.chain(without_quorum(group, host)) {
-            all.entry(advice).or_default().push(id_of(group));
+            all.entry(advice).or_default().push(group.group);
         }
     }
     let line = |(advice, ids): (String, Vec<u64>)| {
@@ -61,23 +61,22 @@ pub(super) fn about_members(groups: &[Value], host: &Value, folder: &Path) -> Ve
     all.into_iter().map(line).collect()
 }
 
-fn about_lost(member: &Value, group: &Value, folder: &Path) -> String {
-    let host = member["host"].as_u64().unwrap_or(0);
+fn about_lost(member: &MemberStatus, group: &Status, folder: &Path) -> String {
+    let host = member.host;
     if lacks_quorum(group) {
         return format!("host {host} has lost its disk.");
     }
     // A member that has stopped rejects calls, so the command must run on another.
-    let (folder, place) = match group["stopped"] {
-        Value::Null => (folder, ""),
+    let (folder, place) = match group.stopped {
+        None => (folder, ""),
         _ => (Path::new("FOLDER"), " on a member that has a leader"),
     };
-    let address = member["address"].as_str().unwrap_or_default();
-    let add = shell::add(folder, (host, address), member["never_votes"] == true, GROUPS);
+    let add = shell::add(folder, (host, &member.address), member.never_votes, GROUPS);
     format!("host {host} has lost its disk: run `{add}`{place}.")
 }
 
-fn without_quorum(group: &Value, host: &Value) -> Option<String> {
-    let members: Vec<_> = items(&group["members"]).iter().map(|it| &it["host"]).collect();
+fn without_quorum(group: &Status, host: &HostStatus) -> Option<String> {
+    let members: Vec<_> = group.members.iter().map(|it| it.host).collect();
     let recover = format!(
         "stop the survivors among {}, and on each run `raftcore recover inspect FOLDER`, then \
          `raftcore recover continue FOLDER REPORTS{GROUPS}`",
@@ -92,18 +91,17 @@ fn without_quorum(group: &Value, host: &Value) -> Option<String> {
              those folders. If those folders are permanently lost, {recover}."
         ));
     }
-    let is_silent = |member: &Value| {
-        let is_down =
-            items(&host["connection_errors"]).iter().any(|it| it["host"] == member["host"]);
-        let is_heard = member["last_contact"].as_f64().is_some_and(|ago| ago < SILENT_SECONDS);
-        !is_lost(member) && member["host"] != group["host"] && (is_down || !is_heard)
+    let is_silent = |member: &MemberStatus| {
+        let is_down = host.connection_errors.iter().any(|it| it.host == member.host);
+        let is_heard = member.last_contact.is_some_and(|ago| ago < SILENCE);
+        !member.is_lost && member.host != group.host && (is_down || !is_heard)
     };
     let silent = voters(group, is_silent);
     // If a majority is reachable, give no advice. Either an election is in progress, or one of the
     // host's warnings already explains why there is no leader.
     let is_majority_missing =
         2 * (silent.len() + voters(group, is_lost).len()) >= voters(group, |_| true).len();
-    (!silent.is_empty() && is_majority_missing && host["is_stalled"] != true).then(|| {
+    (!silent.is_empty() && is_majority_missing && !host.is_stalled).then(|| {
         format!(
             "there is no quorum: start {}, or repair the network. Only if too many folders are \
              permanently lost, {recover}.",
@@ -120,9 +118,10 @@ pub(super) fn about_undecodable(group: u64, index: u64, reason: &str) -> Option<
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
+    use crate::running::tests::group_status;
 
     /// Returns the advice shown on host 1 of a group with three voters.
     fn advice(leader: Option<u64>, lost: &[u64], silent: &[u64]) -> String {
@@ -135,7 +134,8 @@ mod tests {
         };
         let members: Value = (1..=3).map(member).collect();
         let group = json!({ "group": 1, "host": 1, "leader": leader, "members": members });
-        about_members(&[group], &json!({}), Path::new("my data")).concat()
+        let host = HostStatus { groups: vec![group_status(&group)], ..HostStatus::default() };
+        about_members(&host, Path::new("my data")).concat()
     }
 
     #[test]

@@ -16,8 +16,7 @@ use crate::failure::{Failure, Result};
 use crate::files::{self, PRIVATE, Partial};
 use crate::folder::unreachable;
 use crate::output::{Output, all_named, cell, date, named, table};
-use crate::running::{Running, find_group};
-use crate::stopped::Stopped;
+use crate::running::Running;
 use crate::target::Target;
 use crate::terminal::{Progress, confirm, tell};
 
@@ -35,14 +34,13 @@ enum Source {
 
 pub(crate) fn backup(arguments: &Arguments<'_>) -> Result<Output> {
     let (source, groups, unreadable) = Source::find(arguments)?;
-    if arguments.path("to").is_some()
-        && let Some(unopened) = source.unopened(arguments).ok().filter(|it| !it.is_empty())
-    {
-        tell(&format!("Warning: the folder also stores unopened {}.", named("group", &unopened)));
+    let unopened = source.unopened(arguments);
+    if arguments.path("to").is_some() && !unopened.is_empty() {
+        tell(&format!("Warning: the folder also stores unopened {}.", named("group", unopened)));
     }
     let infos = match (arguments.path("to"), arguments.path("to-folder"), &groups[..]) {
         (_, Some(folder), _) => {
-            source.check_complete(&groups, arguments)?;
+            source.check_complete(&groups, unopened)?;
             source.write_folder(&groups, folder)?
         }
         (_, _, []) => return Err(Failure::failed("the host has not opened any group yet")),
@@ -124,35 +122,21 @@ impl Source {
 
     /// Returns the groups that the data folder stores, but that the running host has not opened.
     /// Returns none if the user chose groups with `--group`.
-    fn unopened(&self, arguments: &Arguments<'_>) -> Result<Vec<u64>> {
-        let Self::Host { running, .. } = self else { return Ok(Vec::new()) };
-        if !arguments.groups().is_empty() {
-            return Ok(Vec::new());
+    fn unopened(&self, arguments: &Arguments<'_>) -> &[u64] {
+        match self {
+            Self::Host { running, .. } if arguments.groups().is_empty() => {
+                &running.status.unopened_groups
+            }
+            _ => &[],
         }
-        if let Some(groups) = running.status["unopened_groups"].as_array() {
-            return Ok(groups.iter().filter_map(Value::as_u64).collect());
-        }
-        // A host of an older release does not report the groups that it stores but has not opened.
-        // Find them by reading the host's log. Retry the read, because it can fail while the host
-        // is writing.
-        let stopped = Stopped::new(arguments.folder(), Vec::new());
-        let folder = (0..5).find_map(|_| stopped.read().ok()).ok_or_else(|| {
-            Failure::failed(
-                "this host's release does not report which groups it stores, and its log cannot be \
-                 read now: repeat the command, or name all groups with --group",
-            )
-        })?;
-        let mut stored = stored_groups(&folder);
-        stored.retain(|group| find_group(running.groups(), *group).is_none());
-        Ok(stored)
     }
 
     /// Fails if the backup would be incomplete, because some groups are not open, have stopped, or
     /// have no snapshot. The error lists those groups.
-    fn check_complete(&self, groups: &[u64], arguments: &Arguments<'_>) -> Result<()> {
+    fn check_complete(&self, groups: &[u64], unopened: &[u64]) -> Result<()> {
         let obstacles = match self {
             Self::Host { running, .. } => vec![
-                ("the program has not opened", self.unopened(arguments)?),
+                ("the program has not opened", unopened.to_vec()),
                 ("an error has stopped", stopped(running, groups)),
             ],
             Self::LastSnapshot(folder) => {
@@ -250,7 +234,7 @@ impl Source {
         let failed = |error| Failure::at(path, error);
         // Start by creating an empty `contents.txt`, the list of backup files. Otherwise a crash
         // could leave an incomplete backup folder without a list. `restore` would accept that
-        // folder, because backups from older releases have no list either.
+        // folder, because it reads stored backups without a list too.
         let mut list =
             files::create(&partial.path.join(contents::FILE), PRIVATE).map_err(failed)?;
         files::sync_folder(&partial.path).map_err(failed)?;
@@ -290,12 +274,12 @@ impl Source {
 /// Removes from `groups` every group that this host has left. Such a group can be in the list
 /// because the application still has it open.
 fn skip_left(groups: &mut Vec<u64>, running: &Running) -> Result<()> {
-    let left = running.left();
+    let left = &running.status.left_groups;
     if left.is_empty() {
         return Ok(());
     }
     groups.retain(|group| left.binary_search(group).is_err());
-    let cause = format!("this host is no longer a member of {}", all_named("group", &left));
+    let cause = format!("this host is no longer a member of {}", all_named("group", left));
     if groups.is_empty() {
         return Err(incomplete(&cause));
     }
@@ -305,7 +289,7 @@ fn skip_left(groups: &mut Vec<u64>, running: &Running) -> Result<()> {
 
 /// Returns those of `groups` that have stopped on this host. `groups` must be sorted.
 fn stopped(running: &Running, groups: &[u64]) -> Vec<u64> {
-    let mut stopped = running.ids_where(|it| !it["stopped"].is_null());
+    let mut stopped = running.ids_where(|it| it.stopped.is_some());
     stopped.retain(|group| groups.binary_search(group).is_ok());
     stopped
 }

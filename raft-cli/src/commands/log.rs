@@ -1,6 +1,7 @@
 //! The `log` commands: list and check the log, and show or skip a replicated command that the state
 //! machine failed to apply.
 
+use raftcore_host::Status;
 use raftcore_host::control::Call;
 use raftcore_host::repair::{self, Crash};
 use raftcore_log::{Folder, Options, Report};
@@ -9,8 +10,7 @@ use serde_json::{Value, json};
 use super::advice;
 use crate::arguments::Arguments;
 use crate::failure::{Failure, Result};
-use crate::output::{Output, cell, items, named};
-use crate::running::id_of;
+use crate::output::{Output, cell, named};
 use crate::target::Target;
 use crate::terminal::confirm;
 
@@ -25,7 +25,9 @@ pub(crate) fn list(arguments: &Arguments<'_>) -> Result<Output> {
         Target::Running(running) => running,
     };
     let header = ["group", "term", "commit", "last"];
-    let entry = |group: &Value| header.iter().map(|it| (*it, group[it].clone())).collect();
+    let entry = |Status { group, term, commit, last, .. }: &Status| -> Value {
+        json!({ "group": group, "term": term, "commit": commit, "last": last })
+    };
     let groups: Vec<Value> = running.groups().iter().map(entry).collect();
     Ok(Output::new(json!({ "is_running": true, "groups": groups }))
         .table(header, groups.iter().map(|group| header.map(|field| cell(&group[field]))))
@@ -81,12 +83,11 @@ impl Failed {
         match target {
             Target::Running(running) => {
                 for status in running.groups() {
-                    let Some(index) = status["failed_command"].as_u64() else { continue };
-                    let group = id_of(status);
+                    let Some(index) = status.failed_command else { continue };
                     all.push(Self {
-                        group,
+                        group: status.group,
                         index,
-                        reason: cell(&status["stopped"]),
+                        reason: status.stopped.clone().unwrap_or_default(),
                         cure: None,
                         command: Vec::new(),
                     });
@@ -214,7 +215,7 @@ fn skipping_groups(target: &Target, index: u64) -> Result<Vec<u64>> {
     let mut groups = Vec::new();
     match target {
         Target::Running(running) => {
-            groups = running.ids_where(|it| items(&it["skipped_commands"]).contains(&index.into()));
+            groups = running.ids_where(|it| it.skipped_commands.contains(&index));
         }
         Target::Stopped(stopped) => {
             let folder = stopped.read()?;

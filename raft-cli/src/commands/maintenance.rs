@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use raftcore_host::Status;
 use raftcore_host::control::Call;
 use serde_json::{Value, json};
 
@@ -35,7 +36,7 @@ pub(crate) fn upgrade(arguments: &Arguments<'_>) -> Result<Output> {
     let mut changes = BTreeMap::<_, Vec<u64>>::new();
     for (group, result) in &mut results.done {
         let before = find_group(running.groups(), *group);
-        let from = before.and_then(|it| it["machine_version"].as_u64()).unwrap_or(0);
+        let from = before.map_or(0, |it| u64::from(it.machine_version));
         let to = result.as_u64().unwrap_or(0);
         changes.entry((from, to)).or_default().push(*group);
         *result = json!({ "previous_version": from, "version": to });
@@ -83,12 +84,12 @@ pub(crate) fn verify(arguments: &Arguments<'_>) -> Result<Output> {
 
 /// Whether the members' states differ, and no majority of the voters shares one state. Replacing a
 /// member's disk could then destroy the quorum.
-fn lacks_majority(group: &Value, found: &Value) -> bool {
+fn lacks_majority(group: &Status, found: &Value) -> bool {
     let differing = items(&found["differing"]);
     let silent = items(&found["silent"]);
-    let voters = items(&group["members"]).iter().filter(|member| member["is_voter"] == true);
+    let voters = group.members.iter().filter(|member| member.is_voter);
     let (others, agreeing): (Vec<_>, Vec<_>) = voters
-        .map(|member| &member["host"])
+        .map(|member| json!(member.host))
         .partition(|host| differing.contains(host) || silent.contains(host));
     !differing.is_empty() && agreeing.len() <= others.len()
 }
@@ -115,13 +116,17 @@ fn advice(group: u64, found: &Value, lacks_majority: bool) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::running::tests::group_status;
 
     #[test]
     fn verify_advises_no_repair_unless_most_voters_agree_with_each_other() {
         let lacks = |voters: u64, differing: &[u64], silent: &[u64]| {
             let member = |host| json!({ "host": host, "is_voter": host <= voters });
             let group = json!({ "group": 1, "members": (1..=7).map(member).collect::<Value>() });
-            lacks_majority(&group, &json!({ "differing": differing, "silent": silent }))
+            lacks_majority(
+                &group_status(&group),
+                &json!({ "differing": differing, "silent": silent }),
+            )
         };
         assert!(lacks(3, &[1, 3], &[2]));
         assert!(lacks(5, &[1], &[2, 3]));

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use raftcore_host::ErrorKind;
 use raftcore_host::control::Call;
+use raftcore_host::{ErrorKind, Status};
 use serde_json::{Value, json};
 
 use super::status::{member_table, state};
 use crate::arguments::Arguments;
 use crate::failure::{Code, Failure, Result};
-use crate::output::{Output, cell, items, named};
+use crate::output::{Output, cell, named};
 use crate::running::{Results, Running};
 use crate::target::Target;
 use crate::terminal::{confirm, tell};
@@ -20,11 +20,11 @@ const PAUSE: Duration = Duration::from_millis(250);
 
 pub(crate) fn list(arguments: &Arguments<'_>) -> Result<Output> {
     let running = Target::running(arguments)?;
-    let entry = |group: &Value| json!({ "group": group["group"], "members": group["members"] });
+    let entry = |it: &Status| json!({ "group": it.group, "members": it.members });
     let groups: Value = running.groups().iter().map(entry).collect();
-    let unknown = running.groups().iter().filter(|group| items(&group["members"]).is_empty());
-    let remark = |it: &Value| {
-        format!("Group {} has no members here yet: {}.", it["group"], state(it, &running.status))
+    let unknown = running.groups().iter().filter(|group| group.members.is_empty());
+    let remark = |it: &Status| {
+        format!("Group {} has no members here yet: {}.", it.group, state(it, &running.status))
     };
     let remarks: Vec<String> = unknown.map(remark).collect();
     let has_rows = remarks.len() < running.groups().len();
@@ -32,8 +32,8 @@ pub(crate) fn list(arguments: &Arguments<'_>) -> Result<Output> {
     Ok(Output::new(json!({ "groups": groups })).lines(rows).lines(remarks))
 }
 
-fn has_member(group: &Value, host: u64) -> bool {
-    items(&group["members"]).iter().any(|member| member["host"] == host)
+fn has_member(group: &Status, host: u64) -> bool {
+    group.members.iter().any(|member| member.host == host)
 }
 
 /// Returns the groups given by `--group`. Without that option, returns the groups that have one of
@@ -152,12 +152,10 @@ fn leaves(host: u64, groups: &[u64]) -> String {
 }
 
 pub(crate) fn show_leader(arguments: &Arguments<'_>) -> Result<Output> {
-    let entry = |group: &Value| {
-        let mut members = items(&group["members"]).iter();
-        let leader = members.rfind(|member| member["host"] == group["leader"]);
-        let leader = leader.unwrap_or(&Value::Null);
+    let entry = |group: &Status| {
+        let leader = json!(group.members.iter().rfind(|it| Some(it.host) == group.leader));
         json!({
-            "group": group["group"], "leader": group["leader"], "term": group["term"],
+            "group": group.group, "leader": group.leader, "term": group.term,
             "address": leader["address"], "metadata": leader["metadata"],
         })
     };

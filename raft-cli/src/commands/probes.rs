@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use raftcore_host::Status;
 use raftcore_host::control::Call;
 use serde_json::{Value, json};
 
@@ -10,8 +11,8 @@ use super::keep::leave_if_unlisted;
 use super::status::state;
 use crate::arguments::Arguments;
 use crate::failure::{Failure, Result};
-use crate::output::{Output, items, named};
-use crate::running::{Running, id_of};
+use crate::output::{Output, named};
+use crate::running::Running;
 use crate::target::Target;
 use crate::terminal::{Progress, tell};
 
@@ -38,18 +39,18 @@ pub(crate) fn ready(arguments: &Arguments<'_>) -> Result<Output> {
 /// requests. If the host has open groups, each group's status reports the error, and the callers
 /// find it when they check the groups.
 fn check_host(running: &Running) -> Result<()> {
-    let reason = running.status["stopped"].as_str().filter(|_| running.groups().is_empty());
+    let reason = running.status.stopped.as_ref().filter(|_| running.groups().is_empty());
     reason.map_or(Ok(()), |reason| Err(Failure::failed(format!("stopped: {reason}"))))
 }
 
 fn check_ready(running: &Running) -> Result<()> {
     check_host(running)?;
     running.ids()?;
-    let Some(first) = running.groups().iter().find(|group| group["is_ready"] != true) else {
+    let Some(first) = running.groups().iter().find(|group| !group.is_ready) else {
         return check_joined(running);
     };
-    let all = named("group", &running.ids_where(|group| group["is_ready"] != true));
-    let reason = first["stopped"].as_str().map(|reason| format!(": {reason}")).unwrap_or_default();
+    let all = named("group", &running.ids_where(|group| !group.is_ready));
+    let reason = first.stopped.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
     Err(Failure::failed(format!("not ready: {all}: {}{reason}", state(first, &running.status))))
 }
 
@@ -63,18 +64,18 @@ fn check_joined(running: &Running) -> Result<()> {
     Err(Failure::failed(format!("not ready: {all}: this host is joining, and does not vote yet")))
 }
 
-fn has_role(group: &Value) -> bool {
-    let own = items(&group["members"]).iter().find(|it| it["member"] == group["member"]);
-    own.is_some_and(|own| own["is_voter"] == true || own["never_votes"] == true)
+fn has_role(group: &Status) -> bool {
+    let own = group.members.iter().find(|it| it.member == group.member);
+    own.is_some_and(|own| own.is_voter || own.never_votes)
 }
 
 pub(crate) fn alive(arguments: &Arguments<'_>) -> Result<Output> {
     let checked = Target::running(arguments).and_then(|running| {
         check_host(&running)?;
-        let Some(reason) = running.groups().iter().find_map(|it| it["stopped"].as_str()) else {
+        let Some(reason) = running.groups().iter().find_map(|it| it.stopped.as_ref()) else {
             return Ok(());
         };
-        let all = named("group", &running.ids_where(|group| group["stopped"].is_string()));
+        let all = named("group", &running.ids_where(|group| group.stopped.is_some()));
         Err(Failure::failed(format!("stopped: {all}: {reason}")))
     });
     let output = Output::new(json!({ "is_alive": checked.is_ok() }));
@@ -101,7 +102,7 @@ pub(crate) fn wait_safe_to_stop(arguments: &Arguments<'_>) -> Result<Output> {
     staying.retain(|group| !just_left.contains(group));
     let mut results =
         running.call("waiting for the other members", &Call::WaitUntilSafeToStop, &staying);
-    let left = running.ids_where(|group| staying.binary_search(&id_of(group)).is_err());
+    let left = running.ids_where(|it| staying.binary_search(&it.group).is_err());
     results.done.extend(left.into_iter().map(|group| (group, Value::Null)));
     results.done.sort_by_key(|(group, _)| *group);
     let line = results.failed.is_empty().then(|| "The host can be stopped.".to_owned());
@@ -113,13 +114,19 @@ pub(crate) fn wait_safe_to_stop(arguments: &Arguments<'_>) -> Result<Output> {
 
 #[cfg(test)]
 mod tests {
+    use raftcore_host::control::HostStatus;
+
     use super::*;
+    use crate::running::tests::group_status;
 
     #[test]
     fn a_host_that_keeps_up_is_ready_only_in_its_final_role() {
         let is_ready = |members: Value| {
             let group = json!({ "group": 1, "member": 4, "is_ready": true, "members": members });
-            let status = json!({ "groups": [group] });
+            let status = Box::new(HostStatus {
+                groups: vec![group_status(&group)],
+                ..HostStatus::default()
+            });
             let (folder, timeout, unopened) = Default::default();
             check_ready(&Running { folder, timeout, status, unopened }).is_ok()
         };

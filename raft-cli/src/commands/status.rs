@@ -3,14 +3,15 @@
 use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 
-use raftcore_host::repair;
-use serde_json::{Value, json};
+use raftcore_host::control::{HostStatus, Warning};
+use raftcore_host::{MemberStatus, Status, repair};
+use serde_json::json;
 
 use super::advice;
 use crate::arguments::Arguments;
 use crate::failure::{Failure, Result};
-use crate::output::{Output, all_named, cell, items, named, table};
-use crate::running::{Running, id_of};
+use crate::output::{Output, all_named, cell, named, table};
+use crate::running::{Running, find_group};
 use crate::stopped::Stopped;
 use crate::target::Target;
 use crate::wording::{advises_adding, for_tool};
@@ -65,123 +66,121 @@ fn watch(arguments: &Arguments<'_>) -> Result<Output> {
 }
 
 fn of_running(running: &Running) -> Output {
-    let status = &running.status;
-    let groups = running.groups();
-    let host = &status["host"];
-    let address = cell(&status["address"]);
-    let ready = running.ids_where(|group| group["is_ready"] == true).len();
+    let status = &*running.status;
+    let HostStatus { host, address, groups, .. } = status;
+    let ready = running.ids_where(|group| group.is_ready).len();
     let count = groups.len();
-    let row = |group: &Value| {
-        let fields = ["group", "leader", "term", "commit", "applied", "commands"];
-        let [id, leader, term, commit, applied, commands] = fields.map(|it| cell(&group[it]));
-        [
-            id,
-            state(group, status),
-            leader,
-            term,
-            commit,
-            applied,
-            commands,
-            cell(&group["machine_version"]),
-        ]
+    let row = |it: &Status| {
+        let row = json!([
+            it.group,
+            state(it, status),
+            it.leader,
+            it.term,
+            it.commit,
+            it.applied,
+            it.commands,
+            it.machine_version,
+        ]);
+        std::array::from_fn(|column| cell(&row[column]))
     };
     let header = ["group", "state", "leader", "term", "commit", "applied", "commands", "version"];
-    let mut output = Output::new(status.clone())
+    let mut json = json!(status);
+    json["is_running"] = true.into();
+    let mut output = Output::new(json)
         .line(format!("Host {host} runs at {address}. Groups that are ready: {ready} of {count}."))
-        .lines(preferred_leaders(status))
+        .lines(preferred_leaders(&status.preferred_leaders))
         .lines(host_remarks(status))
         .line("")
         .table(header, groups.iter().map(row));
-    if count == 1 && !items(&groups[0]["members"]).is_empty() {
+    if count == 1 && !groups[0].members.is_empty() {
         output = output.line("").lines(member_table(groups));
     }
-    let troubles = troubles(status);
-    with_remarks(output, groups, advice::about_members(groups, status, &running.folder))
-        .lines((!troubles.is_empty()).then(String::new))
-        .lines(troubles)
+    let remarks = groups.iter().flat_map(remarks);
+    let advice = advice::about_members(status, &running.folder);
+    output.paragraph(remarks.chain(advice).collect()).paragraph(troubles(status))
 }
 
-/// Names the preferred leaders, if the host has some. Hosts up to 0.1.8 do not report them.
-fn preferred_leaders(status: &Value) -> Option<String> {
-    let hosts = items(&status["preferred_leaders"]);
+fn preferred_leaders(hosts: &[u64]) -> Option<String> {
     (!hosts.is_empty())
         .then(|| format!("The option `preferred_leaders` lists {}.", all_named("host", hosts)))
 }
 
 /// Returns messages about host-wide problems, which the per-group status does not show.
-fn host_remarks(status: &Value) -> impl Iterator<Item = String> {
-    let disk =
-        (status["is_space_short"] == true).then(|| "The disk is full: free some space.".into());
-    let expiry = |what: &str, cure: &str| match status[format!("{what}_days")].as_i64() {
+fn host_remarks(status: &HostStatus) -> impl Iterator<Item = String> {
+    let disk = status.is_space_short.then(|| "The disk is full: free some space.".into());
+    let expiry = |days, what: &str, cure: &str| match days {
         Some(..0) => Some(format!("The {what} has expired: {cure}.")),
         Some(days @ 0..RENEW_WITHIN_DAYS) => {
             Some(format!("The {what} expires in {days} to {} days: {cure}.", days + 1))
         }
         _ => None,
     };
-    let authority = expiry("authority", "renew it with `raftcore certs authority`");
-    let unopened: Vec<u64> =
-        items(&status["unopened_groups"]).iter().filter_map(Value::as_u64).collect();
+    let certificate = expiry(status.certificate_days, "certificate", "renew it");
+    let authority =
+        expiry(status.authority_days, "authority", "renew it with `raftcore certs authority`");
+    let unopened = &status.unopened_groups;
     let unopened = (!unopened.is_empty())
-        .then(|| format!("Stored, but not open: {}.", named("group", &unopened)));
+        .then(|| format!("Stored, but not open: {}.", named("group", unopened)));
     // Show why the host stopped only if it has no open groups. If it has some, each group's status
     // already shows that reason.
-    let stopped = status["stopped"].as_str().filter(|_| items(&status["groups"]).is_empty());
+    let stopped = status.stopped.as_ref().filter(|_| status.groups.is_empty());
     let stopped = stopped.map(|reason| format!("The host has stopped: {}", for_tool(reason)));
-    let remarks = [stopped, disk, unopened].into_iter().flatten();
-    remarks.chain(expiry("certificate", "renew it")).chain(authority)
+    [stopped, disk, unopened, certificate, authority].into_iter().flatten()
 }
 
 /// Returns one line for each connection that is down, and for each recent warning. The cause of a
 /// warning may already have been fixed.
-fn troubles(status: &Value) -> Vec<String> {
-    let line = |subject: String, trouble: &Value| {
-        let age = match trouble["seconds_ago"].as_u64().unwrap_or(0) {
-            seconds @ ..120 => format!("{seconds} s"),
-            seconds @ 120..7200 => format!("{} min", seconds / 60),
-            seconds => format!("{} h", seconds / 3600),
+fn troubles(status: &HostStatus) -> Vec<String> {
+    let line = |subject: String, seconds: u64, text: &str| {
+        let age = match seconds {
+            ..120 => format!("{seconds} s"),
+            120..7200 => format!("{} min", seconds / 60),
+            _ => format!("{} h", seconds / 3600),
         };
-        format!("{subject}, {age} ago: {}", for_tool(&cell(&trouble["text"])))
+        format!("{subject}, {age} ago: {}", for_tool(text))
     };
-    let connections = items(&status["connection_errors"]).iter();
-    let connections = connections.map(|it| line(format!("Host {}", it["host"]), it));
+    let connections = status.connection_errors.iter();
+    let connections =
+        connections.map(|it| line(format!("Host {}", it.host), it.seconds_ago, &it.text));
     // Hide a warning that recommends `add_member` if its group has since lost its quorum, because a
     // member cannot be added without a quorum.
-    let is_outdated = |warning: &Value| {
-        let mut groups = items(&status["groups"]).iter();
-        advises_adding(&cell(&warning["text"]))
-            && groups.any(|group| id_of(group) == id_of(warning) && advice::lacks_quorum(group))
+    let is_outdated = |it: &Warning| {
+        advises_adding(&it.text)
+            && find_group(&status.groups, it.group).is_some_and(advice::lacks_quorum)
     };
-    let warnings = items(&status["warnings"]).iter().filter(|it| !is_outdated(it));
-    let warnings = warnings.map(|it| match id_of(it) {
-        0 => line("Warning".to_owned(), it),
-        group => line(format!("Warning about group {group}"), it),
+    let warnings = status.warnings.iter().filter(|it| !is_outdated(it)).map(|it| {
+        let subject = match it.group {
+            0 => "Warning".to_owned(),
+            group => format!("Warning about group {group}"),
+        };
+        line(subject, it.seconds_ago, &it.text)
     });
     connections.chain(warnings).collect()
 }
 
-pub(super) fn member_table(groups: &[Value]) -> Vec<String> {
+pub(super) fn member_table(groups: &[Status]) -> Vec<String> {
     let mut rows = Vec::new();
     for group in groups {
-        for member in items(&group["members"]) {
+        for member in &group.members {
+            let fields = json!(member);
             let [host, address, health, lag, metadata] =
-                ["host", "address", "health", "lag", "metadata"].map(|field| cell(&member[field]));
-            let heard = match member["last_contact"].as_f64() {
-                Some(seconds) => format!("{seconds:.1} s ago"),
-                None if member["host"] == group["host"] => "this host".to_owned(),
+                ["host", "address", "health", "lag", "metadata"].map(|field| cell(&fields[field]));
+            let heard = match member.last_contact {
+                Some(ago) => format!("{:.1} s ago", ago.as_secs_f64()),
+                None if member.host == group.host => "this host".to_owned(),
                 None => "never".to_owned(),
             };
             let role = role(group, member).to_owned();
-            rows.push([cell(&group["group"]), host, address, role, health, lag, heard, metadata]);
+            rows.push([group.group.to_string(), host, address, role, health, lag, heard, metadata]);
         }
     }
     table(["group", "host", "address", "role", "health", "lag", "heard", "metadata"], rows)
 }
 
-fn role(group: &Value, member: &Value) -> &'static str {
-    match ["is_lost", "is_voter", "never_votes"].map(|field| member[field] == true) {
+fn role(group: &Status, member: &MemberStatus) -> &'static str {
+    match [member.is_lost, member.is_voter, member.never_votes] {
         [true, _, _] => "lost",
-        [_, true, _] if member["host"] == group["leader"] => "leader",
+        [_, true, _] if Some(member.host) == group.leader => "leader",
         [_, true, _] => "voter",
         [_, _, true] => "learner",
         _ => "joining",
@@ -189,21 +188,20 @@ fn role(group: &Value, member: &Value) -> &'static str {
 }
 
 /// A short label for the group's state: "ready", or why it is not.
-pub(super) fn state(group: &Value, host: &Value) -> String {
-    let waits_for = items(&group["waits_for"]);
-    if !group["stopped"].is_null() {
+pub(super) fn state(group: &Status, host: &HostStatus) -> String {
+    if group.stopped.is_some() {
         "stopped".to_owned()
-    } else if group["is_ready"] == true {
+    } else if group.is_ready {
         "ready".to_owned()
-    } else if host["is_stalled"] == true {
+    } else if host.is_stalled {
         "stalled".to_owned()
-    } else if !waits_for.is_empty() {
-        format!("waits for {}", named("host", waits_for))
-    } else if group["member"] == 0 {
+    } else if !group.waits_for.is_empty() {
+        format!("waits for {}", named("host", &group.waits_for))
+    } else if group.member == 0 {
         "no member".to_owned()
-    } else if group["leader"].is_null() {
+    } else if group.leader.is_none() {
         "no leader".to_owned()
-    } else if host["is_space_short"] == true {
+    } else if host.is_space_short {
         // The disk may be full for another group only, so the certain causes come first.
         "disk full".to_owned()
     } else {
@@ -211,22 +209,20 @@ pub(super) fn state(group: &Value, host: &Value) -> String {
     }
 }
 
-fn with_remarks(output: Output, groups: &[Value], advice: Vec<String>) -> Output {
-    let remarks: Vec<String> = groups.iter().flat_map(remarks).chain(advice).collect();
-    if remarks.is_empty() { output } else { output.line("").lines(remarks) }
-}
-
-fn remarks(group: &Value) -> Vec<String> {
-    let id = &group["group"];
+fn remarks(group: &Status) -> Vec<String> {
+    let id = group.group;
     let mut remarks = Vec::new();
-    if let Some(reason) = group["stopped"].as_str() {
+    if let Some(reason) = &group.stopped {
         remarks.push(format!("Group {id} has stopped: {}", for_tool(reason)));
         remarks.extend(advises_adding(reason).then(|| advice::ABOUT_BEING_ADDED.to_owned()));
     }
-    let skipped = items(&group["skipped_commands"]);
-    if let Some(index) = group["failed_command"].as_u64()
-        && !skipped.contains(&index.into())
-    {
+    remarks.extend(about_commands(id, group.failed_command, &group.skipped_commands));
+    remarks
+}
+
+fn about_commands(id: u64, failed: Option<u64>, skipped: &[u64]) -> Vec<String> {
+    let mut remarks = Vec::new();
+    if let Some(index) = failed.filter(|index| !skipped.contains(index)) {
         remarks.push(format!("Group {id} fails at command {index}: see `raftcore log show`."));
     }
     if !skipped.is_empty() {
@@ -241,15 +237,19 @@ fn of_stopped(stopped: &Stopped) -> Result<Output> {
     let (host, refusal) = repair::owner(&folder)?;
     let failed = stopped.failed_commands(&folder)?;
     let mut groups = Vec::new();
+    let mut remarks = Vec::new();
     for group in report.groups.iter().filter(|group| group.id != 0) {
+        let failed = failed.get(&group.id).map(|failed| failed.index);
+        let skipped = repair::skipped_commands(&folder, group.id)?;
+        remarks.extend(about_commands(group.id, failed, &skipped));
         groups.push(json!({
             "group": group.id,
             "member": repair::member(&folder, group.id)?.unwrap_or(0),
             "term": group.hard_state.term.0,
             "commit": group.hard_state.commit.0,
             "last": group.last.index.0,
-            "failed_command": failed.get(&group.id).map(|failed| failed.index),
-            "skipped_commands": repair::skipped_commands(&folder, group.id)?,
+            "failed_command": failed,
+            "skipped_commands": skipped,
         }));
     }
     let header = ["group", "member", "term", "commit", "last"];
@@ -269,17 +269,20 @@ fn of_stopped(stopped: &Stopped) -> Result<Output> {
         .table(header, groups.iter().map(|group| header.map(|field| cell(&group[field]))));
     let cures =
         failed.iter().filter_map(|(id, it)| advice::about_undecodable(*id, it.index, &it.reason));
-    Ok(with_remarks(output, &groups, cures.collect()))
+    remarks.extend(cures);
+    Ok(output.paragraph(remarks))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::running::tests::group_status;
 
     #[test]
     fn certificate_or_authority_that_expires_soon_is_reported() {
         let remarks = |certificate: i64, authority: i64| {
-            let status = json!({ "certificate_days": certificate, "authority_days": authority });
+            let [certificate_days, authority_days] = [certificate, authority].map(Some);
+            let status = HostStatus { certificate_days, authority_days, ..HostStatus::default() };
             host_remarks(&status).collect::<String>()
         };
         assert_eq!(remarks(21, 21), "");
@@ -289,31 +292,38 @@ mod tests {
     }
 
     #[test]
-    fn a_host_that_does_not_report_preferred_leaders_gets_no_line_about_them() {
-        assert_eq!(preferred_leaders(&json!({ "host": 1 })), None);
-    }
-
-    #[test]
     fn a_group_on_a_stalled_host_is_shown_as_stalled_instead_of_leaderless() {
-        let group = json!({ "member": 1, "leader": null, "is_ready": false });
-        assert_eq!(state(&group, &json!({ "is_stalled": true })), "stalled");
-        assert_eq!(state(&group, &json!({})), "no leader");
+        let group = group_status(&json!({ "member": 1, "leader": null, "is_ready": false }));
+        let state = |is_stalled| state(&group, &HostStatus { is_stalled, ..HostStatus::default() });
+        assert_eq!([state(true), state(false)], ["stalled", "no leader"]);
     }
 
     #[test]
     fn a_disk_that_may_be_full_for_another_group_does_not_hide_a_missing_leader() {
+        let host = HostStatus { is_space_short: true, ..HostStatus::default() };
         let state_with = |leader: Option<u64>| {
-            state(&json!({ "member": 1, "leader": leader }), &json!({ "is_space_short": true }))
+            state(&group_status(&json!({ "member": 1, "leader": leader })), &host)
         };
         assert_eq!([state_with(None), state_with(Some(2))], ["no leader", "disk full"]);
     }
 
+    fn shown_warning(text: &str, leader: Option<u64>) -> Vec<String> {
+        let warnings = vec![Warning { group: 3, seconds_ago: 200, text: text.into() }];
+        let groups = vec![group_status(&json!({ "group": 3, "leader": leader, "members": [{}] }))];
+        troubles(&HostStatus { warnings, groups, ..HostStatus::default() })
+    }
+
     #[test]
     fn status_prints_a_warning_with_its_age_and_with_cli_commands_instead_of_api_names() {
-        let text = "host 2 is a learner: call add_member";
-        let warning = json!({ "group": 3, "seconds_ago": 200, "text": text });
         let expected =
             "Warning about group 3, 3 min ago: host 2 is a learner: run `raftcore members add`";
-        assert_eq!(troubles(&json!({ "warnings": [warning] })), [expected]);
+        assert_eq!(shown_warning("host 2 is a learner: call add_member", Some(1)), [expected]);
+    }
+
+    #[test]
+    fn without_a_quorum_the_advice_to_add_a_host_is_hidden_but_a_programs_error_is_not() {
+        assert!(shown_warning("host 2 runs on another folder: use add_member", None).is_empty());
+        let error = "the state machine failed: KeyError('add_member')";
+        assert!(shown_warning(error, None)[0].ends_with(error));
     }
 }

@@ -73,7 +73,7 @@ fn idle_or_dead_connections_do_not_block_the_host() {
 
     // Host 2 never becomes a voter, so each `WaitUntilAt` call that host 1 accepts stays pending
     // until its client disconnects.
-    let (call, timeout) = (Call::WaitUntilAt(2, String::new()), Duration::from_secs(3600));
+    let (call, timeout) = (Call::WaitUntilAt(2, address), Duration::from_secs(3600));
     let request = Request { call, groups: vec![1], timeout };
     let mut waiting = Vec::new();
     wait_for("the limit", || {

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use serde_json::json;
 
 use crate::api::group::Group;
 use crate::engine::{Ask, Awaited};
@@ -16,8 +17,8 @@ use crate::runtime::control::{Socket, status};
 use crate::runtime::pending::Pending;
 use crate::types::control::{Call, Reply, Request};
 use crate::types::error::Error;
+use crate::types::lock;
 use crate::types::verification::Verification;
-use crate::types::{json, lock};
 
 /// A client that neither sends nor reads for this long is closed.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -33,7 +34,7 @@ pub(super) fn serve(socket: &Arc<Socket>, link: &Arc<Link>) -> io::Result<()> {
         return Reply::Failed(unknown_call()).write(&mut stream);
     };
     if call == Call::Status {
-        return Reply::Done(status(link, &groups).into()).write(&mut stream);
+        return Reply::Done(serde_json::to_vec(&status(link, &groups))?).write(&mut stream);
     }
     let mut calls = Vec::new();
     for id in groups {
@@ -93,10 +94,6 @@ fn start(call: &Call, group: &Group, socket: &Arc<Socket>, done: Callback) {
     match call {
         Call::AddMember(host, address) => group.add_member_with(*host, address, number(done)),
         Call::AddLearner(host, address) => group.add_learner_with(*host, address, number(done)),
-        // The tools of earlier releases send no address.
-        Call::WaitUntilAt(host, address) if address.is_empty() => {
-            group.wait_until_voter_with(*host, nothing(done));
-        }
         Call::WaitUntilAt(host, address) => {
             group.wait_until_at(*host, address.trim(), Awaited::Role, nothing(done));
         }
@@ -121,9 +118,8 @@ fn start(call: &Call, group: &Group, socket: &Arc<Socket>, done: Callback) {
 }
 
 fn verification(found: Verification) -> Vec<u8> {
-    let differing = json::array(&found.differing);
-    let silent = json::array(&found.silent);
-    json::object(&[("index", &found.index), ("differing", &differing), ("silent", &silent)]).into()
+    let Verification { index, differing, silent } = found;
+    json!({ "index": index, "differing": differing, "silent": silent }).to_string().into()
 }
 
 /// Sends a backup's bytes to the CLI. Nothing else is written to the socket until the backup has

@@ -167,7 +167,7 @@ mod tests {
             ((Stage::Unlisted, 1), (Stage::Certified, 1)),
         ] {
             let clients = [&[(Stage::Member, flood.1), early][..], &[flood; 16]].concat();
-            assert_eq!(closed(&clients[..17], 0), []);
+            assert_eq!(closed(&clients[..17], 0), [0u64; 0]);
             assert_eq!(
                 closed(&clients, 0),
                 [2],
@@ -180,8 +180,8 @@ mod tests {
     #[test]
     fn connections_without_a_handshake_are_closed_when_descriptors_are_scarce() {
         let clients = [(Stage::Silent, 1); 12];
-        assert_eq!(closed(&clients, 191), []);
+        assert_eq!(closed(&clients, 191), [0u64; 0]);
         assert_eq!(closed(&clients, 192), [0, 1]);
-        assert_eq!(closed(&clients[..MIN_UNIDENTIFIED], 255), []);
+        assert_eq!(closed(&clients[..MIN_UNIDENTIFIED], 255), [0u64; 0]);
     }
 }

@@ -3,7 +3,7 @@
 //! An option value that cannot work is always an error. A defect is a value that is wrong but may
 //! still work. For example, a wrong address for a peer goes unnoticed if that peer dials this host.
 //! A defect is an error if the data folder is new. If a host has used the folder before, a defect
-//! is only a warning, because earlier releases accepted defects.
+//! is only a warning, because a host that has run with it must be able to restart.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

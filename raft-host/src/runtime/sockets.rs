@@ -230,8 +230,7 @@ impl Sockets {
     }
 
     pub(super) fn dial(&mut self, dial: Dial, name: &str) {
-        // Trim whitespace, because the replicated member addresses from earlier releases may
-        // contain some.
+        // Trim whitespace, because stored member addresses may contain some.
         let name = name.trim();
         if let Ok(address) = name.parse() {
             return self.connect(dial, name, Ok(address));

@@ -12,9 +12,12 @@
 use std::io::{self, Read, Write};
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use crate::types::address::Address;
 use crate::types::codec::{Put, Take};
 use crate::types::error::{Error, ErrorKind};
+use crate::types::status::Status;
 
 /// The name of the file with the [`Contact`].
 pub const FILE: &str = raftcore_log::CONTROL_FILE;
@@ -112,13 +115,12 @@ impl Contact {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the methods of `Group` document these variants")]
 pub enum Call {
-    /// Requests the host's status. Unlike the other calls, it has a single result, not one per
+    /// Requests the [`HostStatus`]. Unlike the other calls, it has a single result, not one per
     /// group. The status covers those requested groups that are open. If the request names no
     /// group, it covers all groups.
     Status,
     AddMember(u64, String),
     AddLearner(u64, String),
-    /// A host of an earlier release ignores the address, and waits until the host votes.
     WaitUntilAt(u64, String),
     RemoveMember(u64),
     ReplaceMember(u64, u64, String),
@@ -177,7 +179,7 @@ impl Request {
         write_frame(out, tag, &body)
     }
 
-    /// Receives a request. `None` if this release does not understand it.
+    /// Receives a request. `None` if the request is unknown or malformed.
     pub fn read(from: &mut dyn Read) -> io::Result<Option<Self>> {
         let (tag, body) = read_frame(from, MAX_REQUEST_BYTES)?;
         Ok(Self::decode(tag, Take(&body)))
@@ -210,6 +212,59 @@ impl Request {
         let groups: Vec<u64> = std::iter::from_fn(|| from.u64()).take(limit).collect();
         from.is_empty().then(|| Self { call, groups, timeout: Duration::from_millis(timeout) })
     }
+}
+
+/// The result of [`Call::Status`]. `raftcore status --json` prints it, so the names are stable.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct HostStatus {
+    /// The id of the host.
+    pub host: u64,
+    /// The address at which the host listens.
+    pub address: String,
+    /// Why the whole host has stopped.
+    pub stopped: Option<String>,
+    /// Whether the disk is full for some group.
+    pub is_space_short: bool,
+    /// Whether the engine hangs, for example on the disk.
+    pub is_stalled: bool,
+    /// The whole days until the host's certificate expires.
+    pub certificate_days: Option<i64>,
+    /// The whole days until the authority's certificate expires.
+    pub authority_days: Option<i64>,
+    /// The latest warnings, oldest first.
+    pub warnings: Vec<Warning>,
+    /// The connections to other members that are down.
+    pub connection_errors: Vec<ConnectionError>,
+    /// The open groups, sorted by id.
+    pub groups: Vec<Status>,
+    /// The groups that the folder stores, but that are not open.
+    pub unopened_groups: Vec<u64>,
+    /// The open groups of which this host is no longer a member, sorted.
+    pub left_groups: Vec<u64>,
+    /// The option `preferred_leaders`.
+    pub preferred_leaders: Vec<u64>,
+}
+
+/// A recent warning.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Warning {
+    /// The id of the group, or zero for the whole host.
+    pub group: u64,
+    /// The age of the warning.
+    pub seconds_ago: u64,
+    /// The message.
+    pub text: String,
+}
+
+/// Why the connection to another host is down.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ConnectionError {
+    /// The id of the other host.
+    pub host: u64,
+    /// The age of the error.
+    pub seconds_ago: u64,
+    /// The message.
+    pub text: String,
 }
 
 /// A message from the host to the CLI.

@@ -7,7 +7,6 @@ pub mod control;
 pub(crate) mod error;
 pub(crate) mod event;
 pub(crate) mod histogram;
-pub(crate) mod json;
 pub(crate) mod metrics;
 pub(crate) mod options;
 pub mod paths;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use crate::types::json;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// The state of a group on this host, at most one tick old.
-#[derive(Clone, PartialEq, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Status {
     /// The id of the group.
@@ -47,6 +47,7 @@ pub struct Status {
     /// The indexes of the commands that an operator has skipped.
     pub skipped_commands: Vec<u64>,
     /// The size of the table of request ids, as a fraction of this host's `max_request_bytes`.
+    #[serde(skip)]
     pub(crate) request_ids_ratio: f64,
 }
 
@@ -65,31 +66,12 @@ impl Status {
     /// seconds. `metadata` is a string, in which bytes that are not UTF-8 are replaced by U+FFFD.
     #[must_use]
     pub fn to_json(&self) -> String {
-        let members: Vec<String> = self.members.iter().map(MemberStatus::to_json).collect();
-        json::object(&[
-            ("group", &self.group),
-            ("host", &self.host),
-            ("member", &self.member),
-            ("leader", &json::optional(self.leader)),
-            ("term", &self.term),
-            ("commit", &self.commit),
-            ("applied", &self.applied),
-            ("last", &self.last),
-            ("commands", &self.commands),
-            ("members", &json::array(&members)),
-            ("waits_for", &json::array(&self.waits_for)),
-            ("stopped", &json::optional(self.stopped.as_deref().map(json::string))),
-            ("is_ready", &self.is_ready),
-            ("is_resting", &self.is_resting),
-            ("machine_version", &self.machine_version),
-            ("failed_command", &json::optional(self.failed_command)),
-            ("skipped_commands", &json::array(&self.skipped_commands)),
-        ])
+        serde_json::to_string(self).expect("a status has no value that JSON lacks")
     }
 }
 
 /// The state of a member.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct MemberStatus {
     /// The id of the member's host.
@@ -108,34 +90,42 @@ pub struct MemberStatus {
     pub lag: Option<u64>,
     /// The time since the last contact with the member; `None` if there was none, and for this host
     /// itself.
+    #[serde(serialize_with = "to_seconds", deserialize_with = "from_seconds")]
     pub last_contact: Option<Duration>,
     /// Whether the member was added as a permanent learner.
     pub never_votes: bool,
     /// The [`metadata`](crate::Options::metadata) of the member's host.
+    #[serde(serialize_with = "to_text", deserialize_with = "from_text")]
     pub metadata: Vec<u8>,
     /// On the leader: the member's health.
+    #[serde(deserialize_with = "known_health")]
     pub health: Option<Health>,
 }
 
-impl MemberStatus {
-    fn to_json(&self) -> String {
-        json::object(&[
-            ("host", &self.host),
-            ("member", &self.member),
-            ("address", &json::string(&self.address)),
-            ("is_voter", &self.is_voter),
-            ("is_lost", &self.is_lost),
-            ("lag", &json::optional(self.lag)),
-            ("last_contact", &json::optional(self.last_contact.map(|ago| ago.as_secs_f64()))),
-            ("never_votes", &self.never_votes),
-            ("metadata", &json::string(&String::from_utf8_lossy(&self.metadata))),
-            ("health", &json::optional(self.health.map(|health| json::string(health.name())))),
-        ])
-    }
+fn to_seconds<S: Serializer>(time: &Option<Duration>, out: S) -> Result<S::Ok, S::Error> {
+    time.map(|time| time.as_secs_f64()).serialize(out)
+}
+
+fn from_seconds<'a, D: Deserializer<'a>>(from: D) -> Result<Option<Duration>, D::Error> {
+    Ok(Option::deserialize(from)?.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok()))
+}
+
+fn to_text<S: Serializer>(bytes: &[u8], out: S) -> Result<S::Ok, S::Error> {
+    String::from_utf8_lossy(bytes).serialize(out)
+}
+
+fn from_text<'a, D: Deserializer<'a>>(from: D) -> Result<Vec<u8>, D::Error> {
+    String::deserialize(from).map(String::into_bytes)
+}
+
+/// Reads an unknown state as `None`, because `members keep` can outlive an upgrade of its host.
+fn known_health<'a, D: Deserializer<'a>>(from: D) -> Result<Option<Health>, D::Error> {
+    Ok(Health::deserialize(serde_json::Value::deserialize(from)?).ok())
 }
 
 /// The health of a member, ordered from best to worst. The worst state that applies is reported.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Health {
     /// The member applies committed entries within an election timeout.
@@ -170,5 +160,30 @@ impl Health {
             Self::Down => "down",
             Self::Lost => "lost",
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// What a host of 0.1.9 sends to the tool, and what programs read from `to_json`.
+    const JSON: &str = concat!(
+        r#"{"group":1,"host":2,"member":3,"leader":null,"term":4,"commit":5,"applied":6,"last":7,"#,
+        r#""commands":8,"members":[{"host":2,"member":3,"address":"a:1","is_voter":true,"#,
+        r#""is_lost":false,"lag":0,"last_contact":0.012345678,"never_votes":false,"#,
+        r#""metadata":"é\u001b","health":"disk_full"}],"waits_for":[9],"stopped":"\"no\"","#,
+        r#""is_ready":false,"is_resting":true,"machine_version":1,"failed_command":10,"#,
+        r#""skipped_commands":[11]}"#
+    );
+
+    #[test]
+    fn a_status_keeps_the_keys_and_values_of_its_json() {
+        let mut status: Status = serde_json::from_str(JSON).unwrap();
+        assert_eq!(status.members[0].last_contact, Some(Duration::from_nanos(12_345_678)));
+        assert_eq!(status.members[0].health, Some(Health::DiskFull));
+        assert_eq!(status.to_json(), JSON);
+        status.members[0].metadata = b"a\xff".into();
+        assert!(status.to_json().contains("\"metadata\":\"a\u{fffd}\""));
     }
 }

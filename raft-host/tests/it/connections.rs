@@ -143,7 +143,10 @@ fn a_raw_raft_proposal_from_a_peer_does_not_reach_the_log() {
     pair[place].receive(ACCEPTED, &frame(&[&[RAFT][..], &group, &proposal].concat()));
     pair[place].ask(3, Ask::Propose(CommandKind::Plain, b"a".to_vec()));
     run(&mut pair, 5);
-    assert_eq!(pair[place].outside.closed, [], "a well-formed frame should close no connection");
+    assert_eq!(
+        pair[place].outside.closed, [0u64; 0],
+        "a well-formed frame should close no connection"
+    );
     assert_eq!(pair[place].outside.answers.get(&3), Some(&Ok(b"0".to_vec())));
 }
 

@@ -6,10 +6,10 @@ use std::path::Path;
 use std::time::Instant;
 
 use raftcore_host::control::{Call, is_same_address};
+use raftcore_host::{Health, Status};
 
 use super::PAUSE;
 use super::list::{self, List};
-use super::status::{self, Group};
 use crate::arguments::Arguments;
 use crate::running::Running;
 use crate::target::Target;
@@ -23,7 +23,7 @@ pub(crate) fn leave_if_unlisted(
     began: Instant,
     left: &mut BTreeSet<u64>,
 ) -> Result<(), String> {
-    let host = status::parse(running.groups())?[0].host;
+    let host = running.status.host;
     let patience = arguments.timeout() / 2;
     let pause = PAUSE.min(patience / 2);
     let mut list = read_without(host, path)?;
@@ -51,8 +51,8 @@ fn try_to_leave(
     left: &mut BTreeSet<u64>,
 ) -> Result<(), String> {
     let staying = running.staying();
-    let mut groups = status::parse(running.groups())?;
-    groups.retain(|group| staying.binary_search(&group.id).is_ok());
+    let mut groups = running.groups().to_vec();
+    groups.retain(|it| staying.binary_search(&it.group).is_ok());
     let checked = groups.iter().try_for_each(|group| check_listed_hosts(group, list));
     checked.inspect_err(|_| hand_over(running, &groups, list))?;
     let results = running.call("leaving", &Call::RemoveMember(host), &staying);
@@ -62,14 +62,14 @@ fn try_to_leave(
 
 /// Lets a listed voter lead in place of this host, because `members keep` adds and heals hosts only
 /// beside a listed leader. The next attempt repeats a transfer that has failed.
-fn hand_over(running: &Running, groups: &[Group], list: &List) {
+fn hand_over(running: &Running, groups: &[Status], list: &List) {
     let led = || groups.iter().filter(|group| group.leader == Some(group.host));
     let successor = led().flat_map(|group| &group.members).find(|it| {
         let is_listed = list.get(&it.host).is_some_and(|at| is_same_address(at, &it.address));
-        is_listed && it.is_voter && it.health.as_deref() == Some("healthy")
+        is_listed && it.is_voter && it.health == Some(Health::Healthy)
     });
     if let Some(successor) = successor {
-        let ids: Vec<u64> = led().map(|group| group.id).collect();
+        let ids: Vec<u64> = led().map(|it| it.group).collect();
         running.call("handing over", &Call::TransferLeadership(successor.host), &ids);
     }
 }
@@ -83,8 +83,8 @@ fn read_without(host: u64, path: &Path) -> Result<List, String> {
 }
 
 /// Fails unless the listed hosts can take the group over. So it fails for another cluster's list.
-pub(super) fn check_listed_hosts(group: &Group, list: &List) -> Result<(), String> {
-    let id = group.id;
+pub(super) fn check_listed_hosts(group: &Status, list: &List) -> Result<(), String> {
+    let id = group.group;
     if group.member == 0 {
         return Err(format!("this host does not run a member of group {id}"));
     }

@@ -5,7 +5,6 @@ mod leave;
 mod list;
 mod plan;
 mod report;
-mod status;
 #[cfg(test)]
 mod tests;
 
@@ -14,8 +13,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use raftcore_host::Status;
 use raftcore_host::control::MAX_GROUPS;
-use serde_json::Value;
 
 use crate::arguments::Arguments;
 use crate::failure::{Failure, Result};
@@ -28,7 +27,6 @@ pub(crate) use leave::leave_if_unlisted;
 use list::List;
 use plan::{Cause, Change, Watch};
 use report::Warnings;
-use status::Group;
 
 /// The pause between two looks at rest. A look at many groups costs more, so it is made less often.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -90,8 +88,7 @@ impl Keeper {
             }
         };
         self.warn_about_host(&running);
-        let groups = self.read_status(running.groups());
-        let due = self.next_changes(&groups, list.as_ref(), Instant::now());
+        let due = self.next_changes(running.groups(), list.as_ref(), Instant::now());
         let Some((_, first)) = due.first() else {
             return PAUSE.max(PAUSE_PER_GROUP * running.groups().len() as u32);
         };
@@ -119,21 +116,15 @@ impl Keeper {
         before.filter(|before| Some(before) == self.last_list.as_ref())
     }
 
-    /// Returns no groups for a status that cannot be decoded, as if this host led none.
-    fn read_status(&mut self, groups: &[Value]) -> Vec<Group> {
-        let warn = |cause: &_| self.warnings.add(None, format!("nothing is changed: {cause}"));
-        status::parse(groups).inspect_err(warn).unwrap_or_default()
-    }
-
     fn warn_about_host(&mut self, running: &Running) {
         for group in &running.unopened {
             self.warnings.add(Some(*group), "not open on this host".to_owned());
         }
-        let whole_host = running.groups().is_empty().then_some(&running.status);
-        for status in running.groups().iter().chain(whole_host) {
-            if let Some(reason) = status["stopped"].as_str() {
-                let warning = format!("stopped on this host: {}", for_tool(reason));
-                self.warnings.add(status["group"].as_u64(), warning);
+        let whole_host = running.groups().is_empty().then_some((None, &running.status.stopped));
+        let groups = running.groups().iter().map(|it| (Some(it.group), &it.stopped));
+        for (group, stopped) in groups.chain(whole_host) {
+            if let Some(reason) = stopped {
+                self.warnings.add(group, format!("stopped on this host: {}", for_tool(reason)));
             }
         }
     }
@@ -142,7 +133,7 @@ impl Keeper {
     /// the one that has waited longest, so that a failing one holds up no other.
     fn next_changes(
         &mut self,
-        groups: &[Group],
+        groups: &[Status],
         list: Option<&List>,
         now: Instant,
     ) -> Vec<(u64, Change)> {
@@ -152,7 +143,7 @@ impl Keeper {
         let mut before = std::mem::take(&mut self.led);
         let mut due = Vec::new();
         for group in groups.iter().filter(|group| group.leader == Some(group.host)) {
-            let Group { id, term, .. } = *group;
+            let Status { group: id, term, .. } = *group;
             let known = before.remove(&id).filter(|led| led.term == term);
             // The first look of a term only observes: the leader may not have heard from everyone.
             let list = list.filter(|_| known.is_some());

@@ -1,9 +1,10 @@
 //! Tests of the list's syntax, and of the decisions on made-up statuses in made-up time.
 
 use raftcore_host::control::Call;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::*;
+use crate::running::tests::group_status;
 
 const THREE: &str = "1=h1:7, 2=h2:7, 3=h3:7";
 const TWO: &str = "1=h1:7, 2=h2:7";
@@ -53,7 +54,7 @@ impl Scene {
         let list = list::parse(list).unwrap();
         let mut calls = Vec::new();
         for _ in 0..looks {
-            let groups = self.keeper.read_status(std::slice::from_ref(&self.group));
+            let groups = [group_status(&self.group)];
             for (group, change) in self.keeper.next_changes(&groups, Some(&list), self.now) {
                 let failure = matches!(change.host, 8 | 9).then(|| Failure::failed("too late"));
                 self.now += Duration::from_secs(if failure.is_some() { 10 } else { 0 });
@@ -118,24 +119,11 @@ fn an_unlisted_member_in_contact_prevents_all_removals() {
 }
 
 #[test]
-fn a_status_that_lacks_a_number_changes_nothing() {
-    let own = ["group", "host", "member", "term", "last", "applied"].map(|field| ("", field));
-    for (place, field) in own.into_iter().chain([("/members/2", "host"), ("/members/2", "member")])
-    {
-        let mut scene = Scene::new();
-        scene.set_health(3, "down");
-        scene.group.pointer_mut(place).unwrap().as_object_mut().unwrap().remove(field);
-        assert_eq!(scene.run(TWO, 100), []);
-        scene.assert_printed(&[&format!("missing field `{field}`")]);
-    }
-}
-
-#[test]
 fn nulls_unknown_fields_and_unknown_health_are_accepted_and_are_not_down() {
     for health in [Value::Null, "sleepy".into()] {
         let mut scene = Scene::new();
         scene.group["colour"] = "blue".into();
-        for field in ["colour", "lag", "address", "is_voter", "is_lost", "never_votes"] {
+        for field in ["colour", "lag"] {
             scene.member(3)[field] = Value::Null;
         }
         scene.member(3)["health"] = health;
@@ -160,7 +148,7 @@ fn a_host_may_leave_only_if_all_listed_hosts_have_their_addresses_and_roles() {
     ] {
         let mut scene = Scene::new();
         scene.member(3).as_object_mut().unwrap().extend(third.as_object().unwrap().clone());
-        let group = &status::parse(&[scene.group]).unwrap()[0];
+        let group = &group_status(&scene.group);
         match (leave::check_listed_hosts(group, &list::parse(list).unwrap()), cause) {
             (Ok(()), None) => {}
             (Err(error), Some(cause)) if error.contains(cause) => {}
@@ -245,7 +233,7 @@ fn a_joining_host_that_insists_on_its_address_is_added_once_and_reported_once() 
 fn an_edit_of_the_list_repeats_no_warning() {
     let mut scene = Scene::new();
     scene.run(TWO, 3);
-    let groups = scene.keeper.read_status(std::slice::from_ref(&scene.group));
+    let groups = [group_status(&scene.group)];
     scene.keeper.next_changes(&groups, None, scene.now);
     scene.keeper.warnings.take_new();
     scene.run(TWO, 3);

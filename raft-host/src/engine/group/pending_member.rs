@@ -196,7 +196,7 @@ impl PendingMember {
             Reply::OtherCluster(named) => {
                 let own = context.host();
                 let inviter = sender.endpoint.host;
-                // raft-cli/src/commands/status.rs matches "add_member".
+                // raft-cli/src/wording.rs matches the beginning of this message.
                 let reason = format!(
                     "host {inviter} has added host {own}, but the `members` option of host {own} \
                      lists host {named}, which belongs to another cluster or is creating one. \

@@ -39,7 +39,7 @@ pub(crate) enum Objection {
 impl fmt::Display for Objection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            // advice.rs and status.rs in raft-cli/src/commands match "add_member".
+            // raft-cli/src/wording.rs matches the beginnings of the messages with "add_member".
             Self::AnotherFolder { reporter, host } => write!(
                 f,
                 "host {host} {ANOTHER_FOLDER} in this group, according to host {reporter}. If \

@@ -140,7 +140,7 @@ impl fmt::Display for Refusal {
                 "the id {host} is invalid, or two hosts have it: give each host an id of its own, \
                  above zero and below 2^63"
             ),
-            // raft-cli/src/failure.rs matches "call add_member".
+            // raft-cli/src/wording.rs matches the beginning of this message.
             Self::Certificate { host, reason } => write!(
                 f,
                 "this is not host {host}: {reason}. If the host has moved, call add_member with \
@@ -159,7 +159,7 @@ impl fmt::Display for Refusal {
                 "host {b} belongs to another cluster than host {a}: their group {group} was \
                  founded or recovered separately. {OTHER_CLUSTER}"
             ),
-            // raft-cli/src/commands/advice.rs matches "add_member".
+            // raft-cli/src/wording.rs matches the beginning of this message.
             Self::OldCopy(host) => write!(
                 f,
                 "the folder of host {host} is an older copy, or a host has run on a clone of it. \

@@ -38,7 +38,7 @@ pub(crate) fn is_in_place(member: &Member, directory: &Directory) -> bool {
 
 /// The advice that a message gives for a member that has lost its data folder.
 pub(crate) fn cure_for_lost(version: Version, member: &Member) -> &'static str {
-    // raft-cli/src/commands/status.rs matches "add_member".
+    // raft-cli/src/wording.rs matches the beginnings of the messages that end so.
     if version < Version::TWO {
         "remove it, then add it again with add_member"
     } else if member.never_votes {

@@ -170,7 +170,7 @@ impl Until {
                 let reason = match group.staying(host) {
                     None => "is not a member",
                     Some(it) if it.member.never_votes => {
-                        // raft-cli/src/failure.rs matches "call add_member".
+                        // raft-cli/src/wording.rs matches the beginning of this message.
                         "is a learner: call add_member to make it a voter"
                     }
                     Some(it) if !it.is_voter => "does not vote yet",

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use crate::types::control::{ConnectionError, Warning};
 use crate::types::event::Event;
-use crate::types::json;
 
 const MAX_WARNINGS: usize = 8;
 /// The maximum number of remote hosts for which a connection error is stored. Above the limit, the
@@ -29,12 +29,6 @@ struct Problem {
 impl Problem {
     fn new(text: &str, at: Duration) -> Self {
         Self { text: text.chars().take(MAX_CHARACTERS).collect(), at }
-    }
-
-    fn to_json(&self, (subject, id): (&str, u64), now: Duration) -> String {
-        let text = json::string(&self.text);
-        let age = now.saturating_sub(self.at).as_secs();
-        json::object(&[(subject, &id), ("seconds_ago", &age), ("text", &text)])
     }
 }
 
@@ -62,25 +56,29 @@ impl Problems {
         }
     }
 
-    /// Returns a JSON array with the warnings about the host itself, and about the groups that
-    /// `is_wanted` selects.
-    pub(super) fn warnings(&self, is_wanted: impl Fn(u64) -> bool, now: Duration) -> String {
-        let wanted = self.warnings.iter().filter(|(group, _)| *group == 0 || is_wanted(*group));
-        let entries = wanted.map(|(group, it)| it.to_json(("group", *group), now));
-        json::array(&entries.collect::<Vec<_>>())
+    /// The warnings with their ages, oldest first.
+    pub(super) fn warnings(&self, now: Duration) -> impl Iterator<Item = Warning> {
+        self.warnings.iter().map(move |(group, Problem { text, at })| Warning {
+            group: *group,
+            seconds_ago: now.saturating_sub(*at).as_secs(),
+            text: text.clone(),
+        })
     }
 
-    /// Returns a JSON array with the connection errors of the disconnected hosts that `is_wanted`
-    /// selects.
-    pub(super) fn connections(&self, is_wanted: impl Fn(u64) -> bool, now: Duration) -> String {
-        let wanted = self.connections.iter().filter(|(host, _)| is_wanted(**host));
-        let entries = wanted.map(|(host, it)| it.to_json(("host", *host), now));
-        json::array(&entries.collect::<Vec<_>>())
+    /// The connection errors with their ages, sorted by host id.
+    pub(super) fn connections(&self, now: Duration) -> impl Iterator<Item = ConnectionError> {
+        self.connections.iter().map(move |(host, Problem { text, at })| ConnectionError {
+            host: *host,
+            seconds_ago: now.saturating_sub(*at).as_secs(),
+            text: text.clone(),
+        })
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -98,9 +96,9 @@ mod tests {
         problems.note(&Event::Connection { host: 99, error: None }, at(101));
         let counts = (problems.warnings.len(), problems.connections.len());
         assert_eq!(counts, (MAX_WARNINGS, MAX_HOSTS - 1));
-        let warnings = problems.warnings(|_| false, at(103));
-        assert_eq!(warnings, r#"[{"group":0,"seconds_ago":2,"text":"b"}]"#);
-        let connections = problems.connections(|host| host >= 99, at(103));
-        assert_eq!(connections, r#"[{"host":100,"seconds_ago":3,"text":"a\u000a"}]"#);
+        let warnings = Vec::from_iter(problems.warnings(at(103)).filter(|it| it.group == 0));
+        assert_eq!(json!(warnings), json!([{ "group": 0, "seconds_ago": 2, "text": "b" }]));
+        let errors = Vec::from_iter(problems.connections(at(103)).filter(|it| it.host >= 99));
+        assert_eq!(json!(errors), json!([{ "host": 100, "seconds_ago": 3, "text": "a\n" }]));
     }
 }

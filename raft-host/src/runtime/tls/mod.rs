@@ -153,7 +153,7 @@ impl PeerCertificate {
     /// Checks that the certificate is valid for a host with these addresses.
     pub(super) fn check(&self, addresses: &[&str]) -> Result<(), String> {
         let shown = self.0.as_ref().ok_or("the connection has ended, or has no certificate")?;
-        // The addresses that earlier releases have stored may have whitespace around them.
+        // Stored addresses may have whitespace around them.
         let names: Vec<_> = addresses.iter().filter_map(|it| name_in(it.trim()).ok()).collect();
         verify_names(shown, &names)
             .map_err(|error| format!("its certificate {}", explain::certificate(&error)))

@@ -243,7 +243,7 @@ impl Running {
                 }
                 _ if has_leader => "the leader did not respond before the timeout",
                 _ if is_quorum_lost => {
-                    // raft-cli/src/failure.rs matches "call recover_lost_quorum".
+                    // raft-cli/src/wording.rs matches the beginning of this message.
                     "no leader: too many voters run without their data. Start them on their \
                      folders, or else stop all hosts and call recover_lost_quorum"
                 }
