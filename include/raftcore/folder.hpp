@@ -50,8 +50,7 @@ public:
     {
         auto ids = detail::make<raftcore_folder_groups, owned_ids>(raw());
         if (!ids) return ids.error();
-        const raftcore_ids &list = **ids;
-        return std::vector<uint64_t>(list.items, list.items + list.count);
+        return detail::copy(**ids);
     }
     /// Makes all earlier writes durable, with one disk write for all groups in the folder.
     result<> sync() { return detail::act<raftcore_folder_sync>(raw()); }

@@ -10,10 +10,6 @@ namespace raftcore {
 
 using member = raftcore_member;
 
-namespace detail {
-inline std::vector<uint64_t> copy(raftcore_ids ids) { return {ids.items, ids.items + ids.count}; }
-} // namespace detail
-
 /// The result of group::verify. All members have the same state if `differing` and `silent` are
 /// both empty.
 struct verification {

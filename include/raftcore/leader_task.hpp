@@ -6,6 +6,7 @@
 
 #include <condition_variable>
 #include <mutex>
+#include <stop_token>
 #include <thread>
 
 namespace raftcore {
@@ -58,37 +59,30 @@ namespace detail {
 /// Watches the leadership of a group, and starts and stops the leader-only function.
 class leader_watch : public std::enable_shared_from_this<leader_watch> {
 public:
-    /// Runs until `cancel` is called or the group closes. Returns only after `work` has returned.
-    void run(raftcore_group *group, const leader_function &work)
+    /// Runs until `cancel` is set or the group closes. Returns only after `work` has returned.
+    void run(raftcore_group *group, const leader_function &work, const std::stop_token &cancel)
     {
-        while (const uint64_t term = next_term(group, 0)) {
+        while (const uint64_t term = next_term(group, 0, cancel)) {
             stop_signal stop;
-            std::thread worker([&] {
+            const std::jthread worker([&] {
                 bool has_returned = false;
                 notify("the leader's work", [&] { work(term, stop), has_returned = true; });
                 if (!has_returned) raftcore_binding_report_failed_task(group, term);
             });
-            next_term(group, term);
+            next_term(group, term, cancel);
             stop.request_stop();
-            worker.join();
         }
-    }
-    void cancel()
-    {
-        const std::lock_guard lock(mutex_);
-        is_cancelled_ = true;
-        changed_.notify_all();
     }
 
 private:
     /// Waits for this member to gain or lose leadership. The result is the current term if this
     /// member leads, and 0 otherwise. The call returns once that result differs from `known`.
-    /// Returns 0 after `cancel`. Also returns 0 once the group has closed, because the member then
-    /// does not lead.
-    uint64_t next_term(raftcore_group *group, uint64_t known)
+    /// Returns 0 once `cancel` is set. Also returns 0 once the group has closed, because the member
+    /// then does not lead.
+    uint64_t next_term(raftcore_group *group, uint64_t known, const std::stop_token &cancel)
     {
         std::unique_lock lock(mutex_);
-        while (!is_cancelled_) {
+        while (!cancel.stop_requested()) {
             answer_.reset();
             // The callback locks `mutex_` and may run inside the async call, so unlock first. The
             // callback may also run after this thread has exited, so it holds a shared pointer to
@@ -99,8 +93,8 @@ private:
                 group, known, uint32_t());
             const uint64_t call = raftcore_binding_take_call();
             lock.lock();
-            changed_.wait(lock, [this] { return is_cancelled_ || answer_.has_value(); });
-            if (is_cancelled_) {
+            changed_.wait(lock, cancel, [this] { return answer_.has_value(); });
+            if (cancel.stop_requested()) {
                 raftcore_binding_cancel(group, call);
                 break;
             }
@@ -109,7 +103,7 @@ private:
             const bool is_overdue = why == RAFTCORE_ERR_OUTCOME_UNKNOWN;
             if (is_overdue ? known != 0 : why != RAFTCORE_ERR_NOT_ACCEPTED) break;
             // A busy host refuses the call immediately, so pause before the next attempt.
-            changed_.wait_for(lock, timeout(10), [this] { return is_cancelled_; });
+            changed_.wait_for(lock, cancel, timeout(10), [] { return false; });
         }
         return 0;
     }
@@ -121,42 +115,24 @@ private:
     }
 
     std::mutex mutex_;
-    std::condition_variable changed_;
+    std::condition_variable_any changed_;
     std::optional<result<uint64_t>> answer_;
-    bool is_cancelled_ = false;
 };
 } // namespace detail
 
 /// The handle that group::lead returns. Its destructor signals the leader-only function to stop and
 /// waits for that function to return. The function must therefore not destroy this handle.
 class leader_task {
-public:
-    leader_task(leader_task &&) noexcept = default;
-    leader_task &operator=(leader_task other) noexcept
-    {
-        watch_.swap(other.watch_);
-        thread_.swap(other.thread_);
-        return *this;
-    }
-    ~leader_task()
-    {
-        if (!thread_.joinable()) return;
-        watch_->cancel();
-        thread_.join();
-    }
-
-private:
     friend class group;
     leader_task(detail::group_handle handle, leader_function function)
-        : watch_(std::make_shared<detail::leader_watch>()),
-          thread_([watch = watch_, own = std::move(handle), work = std::move(function)] {
-              watch->run(own.get(), work);
+        : thread_([watch = std::make_shared<detail::leader_watch>(), own = std::move(handle),
+                   work = std::move(function)](const std::stop_token &cancel) {
+              watch->run(own.get(), work, cancel);
           })
     {
     }
 
-    std::shared_ptr<detail::leader_watch> watch_;
-    std::thread thread_;
+    std::jthread thread_;
 };
 
 } // namespace raftcore

@@ -4,17 +4,18 @@
 
 #include <raftcore.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdlib>
 #include <cstring>
 #include <exception>
+#include <expected>
 #include <memory>
 #include <new>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 
 #if !defined(RAFTCORE_NO_EXCEPTIONS) && !defined(__cpp_exceptions)
 #define RAFTCORE_NO_EXCEPTIONS
@@ -42,10 +43,10 @@ public:
     explicit error(const raftcore_error &raw) noexcept : raw_(raw)
     {
         const std::string_view cut = raw_.message;
-        const size_t kept = cut.rfind(cut_mark);
-        if (kept == cut.npos || kept + cut_mark.size() != cut.size()) return;
+        if (!cut.ends_with(cut_mark)) return;
         const std::string_view whole = raftcore_last_error();
-        if (whole.size() > cut.size() && whole.substr(0, kept) == cut.substr(0, kept)) keep(whole);
+        if (whole.size() > cut.size() && whole.starts_with(cut.substr(0, cut.rfind(cut_mark))))
+            keep(whole);
     }
 
     raftcore::status status() const noexcept { return raw_.status; }
@@ -133,35 +134,35 @@ namespace detail {
 /// The value or the error of a call. The compiler warns if a result is unused.
 template <class T = void> class [[nodiscard]] result {
 public:
-    result(T value) : state_(std::move(value)) {}
-    result(const raftcore::error &why) : state_(why) {}
+    result(T value) : state_(std::in_place, std::move(value)) {}
+    result(const raftcore::error &why) : state_(std::unexpect, why) {}
 
-    bool ok() const noexcept { return state_.index() == 0; }
+    bool ok() const noexcept { return state_.has_value(); }
     explicit operator bool() const noexcept { return ok(); }
     /// Returns the error. The result must not be ok().
-    const raftcore::error &error() const noexcept { return *std::get_if<1>(&state_); }
+    const raftcore::error &error() const noexcept { return state_.error(); }
     T &value() &
     {
         if (!ok()) detail::fail(error());
-        return *std::get_if<0>(&state_);
+        return *state_;
     }
     const T &value() const &
     {
         if (!ok()) detail::fail(error());
-        return *std::get_if<0>(&state_);
+        return *state_;
     }
     T value() && { return std::move(value()); }
-    T value_or(T other) && { return ok() ? std::move(value()) : std::move(other); }
+    T value_or(T other) && { return std::move(state_).value_or(std::move(other)); }
     /// Returns the value. The result must be ok().
-    T &operator*() noexcept { return *std::get_if<0>(&state_); }
-    T *operator->() noexcept { return std::get_if<0>(&state_); }
-    const T &operator*() const noexcept { return *std::get_if<0>(&state_); }
-    const T *operator->() const noexcept { return std::get_if<0>(&state_); }
+    T &operator*() noexcept { return *state_; }
+    T *operator->() noexcept { return state_.operator->(); }
+    const T &operator*() const noexcept { return *state_; }
+    const T *operator->() const noexcept { return state_.operator->(); }
     /// Discards the result explicitly, which silences the compiler's warning.
     void ignore() const noexcept {}
 
 private:
-    std::variant<T, raftcore::error> state_;
+    std::expected<T, raftcore::error> state_;
 };
 
 template <> class [[nodiscard]] result<void> {
@@ -231,7 +232,7 @@ inline result<> check_library()
 inline std::chrono::milliseconds for_clock(std::chrono::milliseconds time) noexcept
 {
     const std::chrono::milliseconds century = std::chrono::hours(100 * 365 * 24);
-    return time > century ? century : time < -century ? -century : time;
+    return std::clamp(time, -century, century);
 }
 
 /// A deleter that calls the C function F.

@@ -68,9 +68,9 @@ protected:
 /// takes a typed command instead of bytes, and `read` takes a function that receives a const
 /// reference to the Machine.
 template <class Machine> class typed_group : public group {
-    using command = typename Machine::command_type;
-    using value = typename Machine::result_type;
-    using codec = typename Machine::codec_type;
+    using command = Machine::command_type;
+    using value = Machine::result_type;
+    using codec = Machine::codec_type;
     using receiver = std::function<void(result<value>)>;
     template <class F> using read_value = detail::read_value<F, const Machine &>;
 
@@ -210,7 +210,7 @@ private:
             return {};
         } else {
             // The error is not a misuse, because that kind promises that nothing was changed.
-            if (got->rfind(detail::unencodable, 0) == 0)
+            if (got->starts_with(detail::unencodable))
                 return error(RAFTCORE_ERR_OUTCOME_UNKNOWN,
                              "the command was applied, but its result cannot be encoded: " +
                                  got->substr(detail::unencodable.size()));

@@ -67,9 +67,9 @@ struct membership {
     explicit membership(std::initializer_list<uint64_t> all) : voters(all) {}
     explicit membership(std::vector<uint64_t> all) : voters(std::move(all)) {}
     explicit membership(const conf_state &from)
-        : voters(list(from.voters)), learners(list(from.learners)),
-          voters_outgoing(list(from.voters_outgoing)), learners_next(list(from.learners_next)),
-          auto_leave(from.auto_leave != 0)
+        : voters(detail::copy(from.voters)), learners(detail::copy(from.learners)),
+          voters_outgoing(detail::copy(from.voters_outgoing)),
+          learners_next(detail::copy(from.learners_next)), auto_leave(from.auto_leave != 0)
     {
     }
 
@@ -85,12 +85,7 @@ struct membership {
         out.auto_leave = auto_leave ? 1 : 0;
         return out;
     }
-    friend bool operator==(const membership &a, const membership &b)
-    {
-        return a.voters == b.voters && a.learners == b.learners &&
-               a.voters_outgoing == b.voters_outgoing && a.learners_next == b.learners_next &&
-               a.auto_leave == b.auto_leave;
-    }
+    friend bool operator==(const membership &, const membership &) = default;
 
     result<buffer> encode() const
     {
@@ -103,13 +98,6 @@ struct membership {
             from.data(), from.size());
         if (!it) return it.error();
         return membership(**it);
-    }
-
-private:
-    static std::vector<uint64_t> list(raftcore_ids ids)
-    {
-        return ids.count == 0 ? std::vector<uint64_t>()
-                              : std::vector<uint64_t>(ids.items, ids.items + ids.count);
     }
 };
 

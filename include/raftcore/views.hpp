@@ -4,9 +4,9 @@
 
 #include <raftcore/result.hpp>
 
+#include <compare>
 #include <iterator>
 #include <string>
-#include <type_traits>
 #include <vector>
 
 namespace raftcore {
@@ -22,8 +22,8 @@ public:
     }
     bytes_view(raftcore_slice slice) noexcept : bytes_view(slice.data, slice.len) {}
     bytes_view(const char *text) noexcept : bytes_view(text, std::strlen(text)) {}
-    template <class C, class = decltype(std::declval<const C &>().data()),
-              class = std::enable_if_t<sizeof(*std::declval<const C &>().data()) == 1>>
+    template <class C>
+        requires(sizeof(*std::declval<const C &>().data()) == 1)
     bytes_view(const C &from) noexcept : bytes_view(from.data(), from.size())
     {
     }
@@ -40,7 +40,6 @@ public:
     std::string copy() const { return std::string(text()); }
     operator raftcore_slice() const noexcept { return {data_, size_}; }
     friend bool operator==(bytes_view a, bytes_view b) noexcept { return a.text() == b.text(); }
-    friend bool operator!=(bytes_view a, bytes_view b) noexcept { return !(a == b); }
 
 private:
     const uint8_t *data_ = nullptr;
@@ -95,11 +94,7 @@ public:
             return a.at_ == b.at_ ? 0 : (a.at_ - b.at_) / a.stride_;
         }
         friend bool operator==(iterator a, iterator b) noexcept { return a.at_ == b.at_; }
-        friend bool operator!=(iterator a, iterator b) noexcept { return a.at_ != b.at_; }
-        friend bool operator<(iterator a, iterator b) noexcept { return a.at_ < b.at_; }
-        friend bool operator>(iterator a, iterator b) noexcept { return b < a; }
-        friend bool operator<=(iterator a, iterator b) noexcept { return !(b < a); }
-        friend bool operator>=(iterator a, iterator b) noexcept { return !(a < b); }
+        friend auto operator<=>(iterator a, iterator b) noexcept { return a.at_ <=> b.at_; }
 
     private:
         const char *at_ = nullptr;
@@ -110,7 +105,8 @@ public:
 
     view() = default;
     /// Constructs the view from a C struct with items, count and stride.
-    template <class Array, class = decltype(std::declval<const Array &>().stride)>
+    template <class Array>
+        requires requires(Array array) { array.stride; }
     view(const Array &array) noexcept
         : items_(array.items), count_(array.count), stride_(array.stride)
     {
@@ -156,6 +152,8 @@ private:
 };
 
 namespace detail {
+inline std::vector<uint64_t> copy(raftcore_ids ids) { return {ids.items, ids.items + ids.count}; }
+
 /// Calls the C function `F`, which fills a `raftcore_buffer`, and returns those bytes as an owning
 /// `buffer`.
 template <auto F, class... A> result<buffer> fill(A... arguments)
