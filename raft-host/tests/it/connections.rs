@@ -9,7 +9,9 @@ use raftcore_host::{Event, FirstStart};
 use raftcore_log::SimDisk;
 
 use crate::engines::{Engines, TICK};
-use crate::pair::{ACCEPTED, DIALED, ELECTION_TIMEOUT, RAFT, Side, deliver, frame, run};
+use crate::pair::{
+    ACCEPTED, DIALED, ELECTION_TIMEOUT, HEADER, Outside, RAFT, Side, deliver, frame, run,
+};
 use crate::probe::{Controls, Probe};
 use crate::support::{Cluster, List, TIMEOUT, wait_for, watched};
 
@@ -95,9 +97,36 @@ fn a_frame_before_the_handshake_closes_the_connection_and_has_no_other_effect() 
 
 /// The handshake frame that the host with the id `host` would send to host 1.
 pub(crate) fn hello(host: u64) -> Vec<u8> {
-    let (kind, versions, life) = (&[1][..], [1u32; 2].map(u32::to_le_bytes), [1; 41]);
+    hello_in(3, host)
+}
+
+/// The same frame from a host whose newest protocol is `protocol`. Protocol 1 has no time, cluster
+/// name or groups.
+fn hello_in(protocol: u32, host: u64) -> Vec<u8> {
+    let (kind, versions, life) = (&[1][..], [protocol, 1].map(u32::to_le_bytes), [1; 41]);
     let hosts = [host, 1].map(u64::to_le_bytes);
-    frame(&[kind, b"raftcore", versions.as_flattened(), hosts.as_flattened(), &life].concat())
+    let rest = if protocol == 1 { &[][..] } else { &[0; 16] };
+    frame(&[kind, b"raftcore", versions.as_flattened(), hosts.as_flattened(), &life, rest].concat())
+}
+
+#[test]
+fn a_peer_below_protocol_3_is_refused_with_advice_whichever_host_dials() {
+    for (protocol, connection) in [(1, DIALED), (1, ACCEPTED), (2, DIALED), (2, ACCEPTED)] {
+        let mut side = Side::new::<List>(1);
+        side.receive(connection, &hello_in(protocol, 2));
+        let Outside { closed, events, sent, .. } = &side.outside;
+        assert_eq!(*closed, [connection]);
+        let advice = format!(
+            "host 2 uses version {protocol} of the protocol, which is no longer supported: \
+             upgrade it through raftcore 0.1.9"
+        );
+        let is_warned =
+            |it: &Event| matches!(it, Event::Warning { reason, .. } if reason.contains(&advice));
+        assert!(events.iter().any(is_warned), "{events:?}");
+        assert!(String::from_utf8_lossy(&sent[&connection]).contains(&advice), "the peer is told");
+        // A dialed peer sends its own hello only if ours admits its protocol.
+        assert_eq!(sent[&DIALED][HEADER + 9..][..8], [3, 0, 0, 0, 1, 0, 0, 0]);
+    }
 }
 
 fn is_accepted(side: &mut Side, host: u64) -> bool {

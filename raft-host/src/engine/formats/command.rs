@@ -13,8 +13,8 @@ use crate::types::codec::{Put, Take};
 /// The first byte of an entry with commands.
 const ENTRY_KIND: u8 = 1;
 /// The error for a call whose command needs format version 2, in a group that stays in version 1.
-pub(crate) const NEEDS_VERSION_TWO: &str =
-    "a member of this group runs a release that does not support this call: upgrade all members";
+pub(crate) const NEEDS_VERSION_TWO: &str = "the group supports this call only once its leader has \
+    reached every member: start, upgrade or remove the members that are down";
 
 /// The maximum command size. It is the same on all members, so that they all accept the same
 /// commands.

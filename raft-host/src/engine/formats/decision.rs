@@ -4,7 +4,7 @@
 //! alive. It writes each decision to the log, so that all members update their member tables
 //! identically. Decision entries need format version 2.
 
-use super::Version;
+use super::FormatVersion;
 use crate::engine::ids::{Endpoint, FolderId, HostId, MemberId};
 use crate::types::codec::{Put, Take};
 
@@ -22,7 +22,7 @@ const RECOVER: u8 = 6;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Decision {
     /// From this log entry onwards, the group uses the given format version.
-    RaiseVersion(Version),
+    RaiseVersion(FormatVersion),
     /// Confirms that a majority knows that the last change of voters is committed. A committed
     /// change alone does not ensure this, because followers learn the commit index later. Once this
     /// entry is committed, the change is called "settled".
@@ -90,8 +90,8 @@ impl Decision {
         let mut from = Take(entry.strip_prefix(&[ENTRY_KIND])?);
         match from.u8()? {
             RAISE_VERSION => {
-                let version = Version(from.u32()?);
-                let is_known = (Version::TWO..=Version::LATEST_REPLICATED).contains(&version);
+                let version = FormatVersion(from.u32()?);
+                let is_known = (FormatVersion::TWO..=FormatVersion::LATEST).contains(&version);
                 is_known.then_some(Self::RaiseVersion(version))
             }
             SETTLE => Some(Self::Settle),
@@ -118,7 +118,7 @@ mod tests {
     fn a_decision_entry_round_trips_and_fails_to_decode_if_truncated() {
         let member = MemberId(7);
         for decision in [
-            Decision::RaiseVersion(Version::TWO),
+            Decision::RaiseVersion(FormatVersion::TWO),
             Decision::Settle,
             Decision::RefuseRemoval { member, reason: "a reason".to_owned() },
             Decision::Replace(member),
@@ -133,7 +133,7 @@ mod tests {
 
     #[test]
     fn a_format_version_of_a_later_release_is_rejected() {
-        let later = Decision::RaiseVersion(Version(Version::LATEST_REPLICATED.0 + 1));
+        let later = Decision::RaiseVersion(FormatVersion(FormatVersion::LATEST.0 + 1));
         assert_eq!(Decision::decode(&later.encode()), None);
     }
 }

@@ -2,19 +2,8 @@
 //! member of a group asks another host for the state of the group.
 
 use super::records::Founders;
-use super::{put_text, take_text};
 use crate::engine::ids::{GroupIdentity, MemberId};
 use crate::types::codec::{Put, Take};
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Answer {
-    /// Protocol version 1 sends only this field. `Some` holds the reason why the
-    /// asking host cannot be a founder of the group. `None` means that the asking host, with its
-    /// current data folder, is accepted as a founder.
-    pub(crate) refusal: Option<String>,
-    /// The state of the group on the responding host. `None` if that host uses protocol version 1.
-    pub(crate) view: Option<View>,
-}
 
 /// The state of a group on the responding host.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -47,19 +36,19 @@ pub(crate) enum MembershipState {
     MayBeInvited,
 }
 
-impl Answer {
+impl View {
     pub(super) fn put(&self, out: &mut impl Put) {
-        put_text(out, self.refusal.as_deref());
-        match &self.view {
-            None => {}
-            Some(View::NotOpen) => out.put_u8(1),
-            Some(View::Joining) => out.put_u8(2),
-            Some(View::Founding { founders, is_refused }) => {
+        // An unused text, which 0.1.9 expects before the view.
+        out.put_bytes(&[]);
+        match self {
+            Self::NotOpen => out.put_u8(1),
+            Self::Joining => out.put_u8(2),
+            Self::Founding { founders, is_refused } => {
                 out.put_u8(3);
                 out.put_bytes(&founders.encode());
                 out.put_bool(*is_refused);
             }
-            Some(View::Started { identity, founders, membership_state }) => {
+            Self::Started { identity, founders, membership_state } => {
                 out.put_u8(4);
                 out.put_u64(identity.0);
                 out.put_bytes(&founders.encode());
@@ -69,22 +58,20 @@ impl Answer {
     }
 
     pub(super) fn take(from: &mut Take<'_>) -> Option<Self> {
-        let refusal = take_text(from)?;
-        let Some(kind) = from.u8() else { return Some(Self { refusal, view: None }) };
-        let view = match kind {
-            2 => View::Joining,
-            3 => View::Founding {
+        let _unused_text = from.bytes()?;
+        Some(match from.u8()? {
+            2 => Self::Joining,
+            3 => Self::Founding {
                 founders: Founders::decode(from.bytes()?),
                 is_refused: from.u8()? != 0,
             },
-            4 => View::Started {
+            4 => Self::Started {
                 identity: GroupIdentity(from.u64()?),
                 founders: Founders::decode(from.bytes()?),
                 membership_state: MembershipState::take(from)?,
             },
-            _ => View::NotOpen,
-        };
-        Some(Self { refusal, view: Some(view) })
+            _ => Self::NotOpen,
+        })
     }
 }
 

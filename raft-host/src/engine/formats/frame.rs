@@ -5,13 +5,13 @@
 //! for bytes that never arrive.
 //!
 //! Adjacent protocol versions are compatible: a receiver skips frames of an unknown kind, and new
-//! fields are added at the end of a body. Fields that version 1 does not send are `Option`s.
+//! fields are added at the end of a body.
 
 use bytes::{Buf, Bytes, BytesMut};
 use raftcore::{Message, wire};
 
 use super::command::Origin;
-use super::founding::Answer;
+use super::founding::View;
 use super::health_report::{HealthReport, LeaderReport};
 use super::hello::Hello;
 use super::records::Incarnation;
@@ -54,7 +54,7 @@ pub(crate) enum Frame {
     /// the number of groups that the sender leads. `echo` is the `time` of the last ping that the
     /// sender has received, in milliseconds and cut to 32 bits.
     Ping {
-        time: Option<u64>,
+        time: u64,
         leads: Option<u64>,
         echo: Option<u32>,
     },
@@ -69,7 +69,7 @@ pub(crate) enum Frame {
     },
     FoundingAnswer {
         group: GroupId,
-        answer: Answer,
+        view: View,
     },
     /// A frame for an existing group. The tag holds the group's id and the unique identity that the
     /// group got at its creation. The frames above that help to create a group use only the id.
@@ -106,7 +106,7 @@ pub(crate) enum GroupFrame {
     NotProposed {
         first: u64,
         reason: Option<String>,
-        origin: Option<Origin>,
+        origin: Origin,
     },
     /// A leader invites the receiver to join the group as `member`. The invitation applies to the
     /// receiver's current data folder.
@@ -128,7 +128,7 @@ pub(crate) enum GroupFrame {
     },
     /// Tells the receiver that it was removed from the group, and that the removal is final.
     Removed {
-        member: Option<MemberId>,
+        member: MemberId,
     },
     /// Announces a snapshot of this size. `message` is the Raft message without the snapshot data.
     Snapshot {
@@ -255,16 +255,17 @@ impl Frame {
                 out.put_bytes(reason.as_bytes());
             }),
             Self::Ping { time, leads, echo } => put_frame(out, PING, |out| {
-                time.iter().chain(leads).for_each(|number| out.put_u64(*number));
+                out.put_u64(*time);
+                leads.iter().for_each(|leads| out.put_u64(*leads));
                 echo.iter().for_each(|echo| out.put_u32(*echo));
             }),
             Self::Epoch(incarnation) => put_frame(out, EPOCH, |out| incarnation.put(out)),
             Self::FoundingQuery { group } => {
                 put_frame(out, FOUNDING_QUERY, |out| out.put_u64(group.0));
             }
-            Self::FoundingAnswer { group, answer } => put_frame(out, FOUNDING_ANSWER, |out| {
+            Self::FoundingAnswer { group, view } => put_frame(out, FOUNDING_ANSWER, |out| {
                 out.put_u64(group.0);
-                answer.put(out);
+                view.put(out);
             }),
             Self::Group(tag, frame) => put_frame(out, frame.kind(), |out| {
                 tag.put(out);
@@ -323,12 +324,12 @@ impl Frame {
                 let kind = kinds.into_iter().find(|kind| *kind as u8 == number);
                 Self::Refused { kind: kind.unwrap_or(RefusalKind::WrongPeer), reason: from.text()? }
             }
-            PING => Self::Ping { time: from.u64(), leads: from.u64(), echo: from.u32() },
+            PING => Self::Ping { time: from.u64()?, leads: from.u64(), echo: from.u32() },
             EPOCH => Self::Epoch(Incarnation::take(&mut from)?),
             FOUNDING_QUERY => Self::FoundingQuery { group: GroupId(from.u64()?) },
             FOUNDING_ANSWER => {
                 let group = GroupId(from.u64()?);
-                Self::FoundingAnswer { group, answer: Answer::take(&mut from)? }
+                Self::FoundingAnswer { group, view: View::take(&mut from)? }
             }
             SNAPSHOT_FROM => Self::SnapshotFrom { offset: from.u64()? },
             SNAPSHOT_CHUNK => {
@@ -383,16 +384,18 @@ impl GroupFrame {
             Self::NotProposed { first, reason, origin } => {
                 out.put_u64(*first);
                 put_text(out, reason.as_deref());
-                origin.iter().for_each(|origin| out.put_u64(origin.0));
+                out.put_u64(origin.0);
             }
-            Self::Invite { member } | Self::MemberQuery { member } | Self::Left { member } => {
+            Self::Invite { member }
+            | Self::MemberQuery { member }
+            | Self::Left { member }
+            | Self::Removed { member } => {
                 out.put_u64(member.0);
             }
             Self::InviteAnswer { member, refusal } => {
                 out.put_u64(member.0);
                 put_text(out, refusal.as_deref());
             }
-            Self::Removed { member } => member.iter().for_each(|member| out.put_u64(member.0)),
             Self::Rest { term: number, index } | Self::Applied { asked: number, index } => {
                 out.put_u64(*number);
                 out.put_u64(*index);
@@ -424,7 +427,7 @@ impl GroupFrame {
             NOT_PROPOSED => {
                 let first = from.u64()?;
                 let reason = take_text(&mut from)?;
-                Self::NotProposed { first, reason, origin: from.u64().map(Origin) }
+                Self::NotProposed { first, reason, origin: Origin(from.u64()?) }
             }
             INVITE => Self::Invite { member: MemberId(from.u64()?) },
             INVITE_ANSWER => {
@@ -432,7 +435,7 @@ impl GroupFrame {
             }
             MEMBER_QUERY => Self::MemberQuery { member: MemberId(from.u64()?) },
             LEFT => Self::Left { member: MemberId(from.u64()?) },
-            REMOVED => Self::Removed { member: from.u64().map(MemberId) },
+            REMOVED => Self::Removed { member: MemberId(from.u64()?) },
             SNAPSHOT => Self::Snapshot { bytes: from.u64()?, message: rest(body, from) },
             DIAL_FOR_SNAPSHOT => Self::DialForSnapshot,
             SNAPSHOT_WANTED => Self::SnapshotWanted,
@@ -460,7 +463,7 @@ impl GroupFrame {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::formats::founding::{MembershipState, View};
+    use crate::engine::formats::founding::MembershipState;
     use crate::engine::formats::records::Founders;
     use crate::engine::formats::report::Digest;
     use crate::engine::ids::{FolderId, GroupIdentity, HostId};
@@ -470,7 +473,7 @@ mod tests {
         let identity = GroupIdentity(7);
         let member = MemberId(13);
         let tag = GroupTag { group, identity };
-        let hello = Hello { time: Some(5), groups: vec![tag], ..Hello::example() };
+        let hello = Hello { groups: vec![tag], ..Hello::example() };
         let incarnation = hello.incarnation;
         let founders = Founders(vec![(HostId(1), None), (HostId(2), Some(FolderId(3)))]);
         let started = |membership_state| View::Started {
@@ -479,17 +482,15 @@ mod tests {
             membership_state,
         };
         let views = [
-            None,
-            Some(View::NotOpen),
-            Some(View::Joining),
-            Some(View::Founding { founders: founders.clone(), is_refused: true }),
-            Some(started(MembershipState::Member(member))),
-            Some(started(MembershipState::AnotherFolder)),
-            Some(started(MembershipState::NoFounder)),
+            View::NotOpen,
+            View::Joining,
+            View::Founding { founders: founders.clone(), is_refused: true },
+            started(MembershipState::Member(member)),
+            started(MembershipState::AnotherFolder),
+            started(MembershipState::NoFounder),
         ];
         let bytes = || Bytes::from_static(b"some bytes");
         let reason = || Some("a reason".to_owned());
-        let answers = views.map(|view| Answer { refusal: reason(), view });
         let history = History { member, commands: 18, is_idle: true, skipped: vec![19, 20] };
         let report = Report {
             nonce: 21,
@@ -518,14 +519,13 @@ mod tests {
             GroupFrame::Skips { history, is_answer: true },
             GroupFrame::Raft(bytes()),
             GroupFrame::Forward { term: 8, part: bytes() },
-            GroupFrame::NotProposed { first: 9, reason: reason(), origin: Some(Origin(1)) },
-            GroupFrame::NotProposed { first: 9, reason: None, origin: None },
+            GroupFrame::NotProposed { first: 9, reason: reason(), origin: Origin(1) },
+            GroupFrame::NotProposed { first: 9, reason: None, origin: Origin(1) },
             GroupFrame::Invite { member },
             GroupFrame::InviteAnswer { member, refusal: reason() },
             GroupFrame::MemberQuery { member },
             GroupFrame::Left { member },
-            GroupFrame::Removed { member: Some(member) },
-            GroupFrame::Removed { member: None },
+            GroupFrame::Removed { member },
             GroupFrame::Snapshot { bytes: 10, message: bytes() },
             GroupFrame::DialForSnapshot,
             GroupFrame::SnapshotWanted,
@@ -538,17 +538,17 @@ mod tests {
             Frame::Hello(hello),
             Frame::Welcome,
             Frame::Refused { kind: RefusalKind::OldCopy, reason: "a reason".to_owned() },
-            Frame::Ping { time: Some(5), leads: None, echo: None },
-            Frame::Ping { time: Some(5), leads: None, echo: Some(7) },
-            Frame::Ping { time: Some(5), leads: Some(6), echo: None },
-            Frame::Ping { time: Some(5), leads: Some(6), echo: Some(7) },
+            Frame::Ping { time: 5, leads: None, echo: None },
+            Frame::Ping { time: 5, leads: None, echo: Some(7) },
+            Frame::Ping { time: 5, leads: Some(6), echo: None },
+            Frame::Ping { time: 5, leads: Some(6), echo: Some(7) },
             Frame::Epoch(incarnation),
             Frame::FoundingQuery { group },
             Frame::SnapshotFrom { offset: 11 },
             Frame::SnapshotChunk { offset: 12, bytes: bytes() },
             Frame::SnapshotDone { is_stored: true },
         ];
-        all.extend(answers.map(|answer| Frame::FoundingAnswer { group, answer }));
+        all.extend(views.map(|view| Frame::FoundingAnswer { group, view }));
         all.extend(of_group.map(|frame| Frame::Group(tag, frame)));
         all
     }
@@ -593,6 +593,25 @@ mod tests {
         bytes.put_u32(0);
         assert_eq!(Frame::take(&mut bytes, MAX_FRAME_BYTES), Ok(None));
         assert!(Frame::take(&mut bytes, MAX_FIRST_FRAME_BYTES).is_err());
+    }
+
+    #[test]
+    fn a_founding_answer_has_a_text_before_its_view() {
+        let with_text = |text: &[u8]| {
+            let mut bytes = BytesMut::new();
+            put_frame(&mut bytes, FOUNDING_ANSWER, |out| {
+                out.put_u64(6);
+                out.put_bytes(text);
+                out.put_u8(2);
+            });
+            bytes
+        };
+        let answer = Frame::FoundingAnswer { group: GroupId(6), view: View::Joining };
+        let mut sent = BytesMut::new();
+        answer.put(&mut sent);
+        assert_eq!(sent, with_text(b""));
+        let mut received = with_text(b"host 1 is not a founder of group 6");
+        assert_eq!(Frame::take(&mut received, MAX_FRAME_BYTES), Ok(Some(answer)));
     }
 
     #[test]

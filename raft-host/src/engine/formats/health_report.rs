@@ -20,11 +20,11 @@ pub(crate) struct HealthReport {
     pub(crate) has_ended: bool,
     /// The number of voters whose hosts the member currently hears from, including itself.
     pub(crate) live_voters: u32,
-    /// How long committed entries wait to be applied. Release 0.1.3 sends none, which means zero.
+    /// How long committed entries wait to be applied. The field is optional in protocol 3.
     pub(crate) wait: Duration,
 }
 
-/// The leader's view of its group. Release 0.1.3 sends none, which means the default.
+/// The leader's view of its group. It is optional in protocol 3.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct LeaderReport {
     /// The shortest `HealthReport::wait` that a majority of the voters reaches.

@@ -16,27 +16,31 @@ pub(crate) mod report;
 use super::ids::{FolderId, GroupId, GroupIdentity, GroupTag};
 use crate::types::codec::{Put, Take};
 
-/// A version of the wire protocol and of the replicated formats.
-///
-/// Each host announces the newest version that it supports. A group starts at version
-/// [`ONE`](Self::ONE). Once every member supports a newer version, the leader raises the group's
-/// version with a log entry. Entries before that entry keep their meaning.
+/// A version of the protocol between two hosts. Each host announces the newest that it supports.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct Version(pub(crate) u32);
+pub(crate) struct Protocol(pub(crate) u32);
 
-impl Version {
+impl Protocol {
+    /// A peer that announces less is refused.
+    pub(crate) const OLDEST: Self = Self(3);
+    pub(crate) const LATEST: Self = Self(3);
+    /// A host that announces at least this supports `FormatVersion::LATEST`.
+    pub(crate) const WITH_LATEST_FORMAT: Self = Self(3);
+}
+
+/// A version of a group's replicated data: its log entries and its state.
+///
+/// Every group starts at [`ONE`](Self::ONE). Once every member supports a newer version, the leader
+/// raises the group's version with a log entry. Entries before that entry keep their meaning.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct FormatVersion(pub(crate) u32);
+
+impl FormatVersion {
     pub(crate) const ONE: Self = Self(1);
-    /// Version 2 adds invitations to join a group, log entries that record a leader's decisions,
-    /// and an extra step that makes a membership change final. It also adds the exchange of clock
-    /// readings between hosts, and the commands for which `CommandKind::needs_version_two` is true.
+    /// Version 2 adds log entries that record a leader's decisions, an extra step that makes a
+    /// membership change final, and the commands of `CommandKind::needs_version_two`.
     pub(crate) const TWO: Self = Self(2);
-    /// Version 3 adds health reports, which are network frames only. The format of replicated data
-    /// is unchanged, so a leader never needs to raise its group's format version to 3.
-    pub(crate) const THREE: Self = Self(3);
-    /// `LATEST` is the protocol version that a host announces. `LATEST_REPLICATED` is the newest
-    /// format version of replicated data: a leader upgrades its group to this version.
-    pub(crate) const LATEST: Self = Self::THREE;
-    pub(crate) const LATEST_REPLICATED: Self = Self::TWO;
+    pub(crate) const LATEST: Self = Self::TWO;
 }
 
 impl GroupTag {

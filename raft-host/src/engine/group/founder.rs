@@ -8,22 +8,18 @@ use std::time::Duration;
 use super::pending_member::{Admission, PendingMember};
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
-use crate::engine::formats::Version;
-use crate::engine::formats::founding::{Answer, View};
+use crate::engine::formats::founding::View;
 use crate::engine::formats::frame::Frame;
 use crate::engine::formats::records::StoredObjection;
 use crate::engine::ids::{Endpoint, HostId, Route, mix};
 use crate::engine::membership::founding::{Founding, Objection};
-use crate::engine::peers::Sender;
 use crate::types::event::Event;
 
 pub(super) struct Founder {
     founding: Founding,
-    /// The connected hosts that are not founders, each with a deadline for its response. This host
-    /// waits for them because they may object to the group's creation. Only hosts of protocol
-    /// version 1, which may never respond, get a finite deadline. Newer hosts are awaited until
-    /// they respond.
-    non_founders: BTreeMap<Endpoint, Duration>,
+    /// The connected hosts that are not founders, and whether each has responded. This host waits
+    /// for them because they may object to the group's creation.
+    non_founders: BTreeMap<Endpoint, bool>,
     /// A hash of the initial members and their addresses.
     members_hash: u64,
     next_query: Duration,
@@ -77,7 +73,7 @@ impl Founder {
     pub(super) fn missing(&self, context: &Context) -> Vec<u64> {
         let is_overdue = context.now() >= self.began + context.election_timeout();
         let silent =
-            self.non_founders.iter().filter(|(_, end)| is_overdue && **end > context.now());
+            self.non_founders.iter().filter(|(_, has_responded)| is_overdue && !**has_responded);
         self.founding.missing().into_iter().chain(silent.map(|(it, _)| it.host.0)).collect()
     }
 
@@ -137,11 +133,10 @@ impl Founder {
         let query = Frame::FoundingQuery { group: pending_member.group() };
         let directory = &context.peers.directory;
         self.non_founders.retain(|other, _| directory.is_connected((*other).into()));
-        let connected = directory.links().map(|(endpoint, link)| (endpoint, link.version));
-        let others = connected.filter(|(other, _)| !self.founding.founders().contains(other.host));
-        for (other, version) in others.collect::<Vec<_>>() {
-            let limit = if version < Version::TWO { now + timeout } else { Duration::MAX };
-            if *self.non_founders.entry(other).or_insert(limit) > now {
+        let connected = directory.links().map(|(endpoint, _)| endpoint);
+        let others = connected.filter(|other| !self.founding.founders().contains(other.host));
+        for other in others.collect::<Vec<_>>() {
+            if !*self.non_founders.entry(other).or_default() {
                 context.peers.send(other, &query);
             }
         }
@@ -170,8 +165,7 @@ impl Founder {
         let founders = self.founding.founders();
         if let Some(wait_ends) = context.settings.founding_wait_ends {
             let is_heard = |(other, _): (Endpoint, _)| {
-                founders.contains(other.host)
-                    || self.non_founders.get(&other).is_some_and(|until| *until <= context.now())
+                founders.contains(other.host) || self.non_founders.get(&other) == Some(&true)
             };
             if context.now() < wait_ends || !context.peers.directory.links().all(is_heard) {
                 return None;
@@ -218,44 +212,36 @@ impl Founder {
 
     pub(super) fn on_query(
         &mut self,
-        Sender { endpoint: sender, version, .. }: Sender,
-        pending_member: &mut PendingMember,
-        context: &mut Context,
-    ) -> Result<Answer, Failure> {
+        sender: Endpoint,
+        pending_member: &PendingMember,
+        context: &Context,
+    ) -> View {
         if !self.founding.founders().contains(sender.host) {
             // The sender may have opened the group since its last response, so query it again.
             self.non_founders.remove(&sender);
         } else if is_current(sender, context) {
             self.next_query = self.next_query.min(context.now() + context.tick());
-            // In protocol version 1, only founders send a `FoundingQuery`, so the sender can be
-            // recorded as a founder now. In later versions, joining hosts send the query too. This
-            // host must then query the sender to learn whether it is a founder.
-            if version < Version::TWO {
-                self.founding.meet(sender);
-                self.store(pending_member, context)?;
-            }
         }
-        let is_refused = self.final_objection(pending_member).is_some();
-        Ok(self.founding.answer(sender, pending_member.group(), is_refused))
+        self.founding.view(self.final_objection(pending_member).is_some())
     }
 
     pub(super) fn on_answer(
         &mut self,
         sender: Endpoint,
-        answer: Answer,
+        view: View,
         pending_member: &mut PendingMember,
         context: &mut Context,
     ) -> Result<Option<Admission>, Failure> {
-        if answer.view != Some(View::NotOpen) {
+        if view != View::NotOpen {
             self.next_query = self.next_query.min(context.now() + context.tick());
         }
         if !self.founding.founders().contains(sender.host) {
-            self.non_founders.insert(sender, Duration::ZERO);
-            if let Some(objection) = self.founding.on_other_answer(sender.host, answer) {
+            self.non_founders.insert(sender, true);
+            if let Some(objection) = self.founding.on_other_answer(sender.host, view) {
                 self.store_objection(&objection, pending_member, context)?;
             }
         } else if is_current(sender, context) {
-            self.founding.on_founder_answer(sender, answer);
+            self.founding.on_founder_answer(sender, view);
             self.store(pending_member, context)?;
         }
         if let Some(objection) = self.objection(pending_member) {

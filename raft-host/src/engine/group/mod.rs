@@ -24,10 +24,10 @@ use super::backups::is_stored;
 use super::commands::Calls;
 use super::context::Context;
 use super::failure::Failure;
-use super::formats::founding::{Answer, MembershipState, View};
+use super::formats::founding::View;
 use super::formats::frame::{Frame, GroupFrame};
 use super::formats::records::{Founders, GroupRecords, MemberIdentity};
-use super::ids::{Endpoint, GroupId, GroupTag};
+use super::ids::{Endpoint, GroupId, GroupIdentity, GroupTag};
 use super::machine::{Machine, Output};
 use super::membership::founding;
 use super::peers::Sender;
@@ -278,10 +278,8 @@ impl Group {
         Ok(())
     }
 
-    /// Joins the group under the member id to which a leader's message is addressed. Normally this
-    /// host must have "claimed" that id, by accepting an invitation to join. A leader with protocol
-    /// version 1 sends no invitations, so it can admit a host without a claim, if that host is not
-    /// a member yet.
+    /// Joins the group under the member id to which a leader's message is addressed, if this host
+    /// has "claimed" that id by accepting an invitation to join.
     fn become_member_if_claimed(
         &mut self,
         sender: Sender,
@@ -303,45 +301,35 @@ impl Group {
 
     /// Responds to a `FoundingQuery`, in which a host that is not a member yet asks for this host's
     /// state in the group (for example founding, joining or started).
-    pub(crate) fn on_founding_query(&mut self, sender: Sender, context: &mut Context) {
-        let answer = match &mut self.phase {
+    pub(crate) fn on_founding_query(&mut self, sender: Endpoint, context: &mut Context) {
+        let view = match &mut self.phase {
             Phase::Founding(pending_member, founder) => {
-                match founder.on_query(sender, pending_member, context) {
-                    Ok(answer) => answer,
-                    Err(failure) => return self.end(&failure, context),
-                }
+                founder.on_query(sender, pending_member, context)
             }
-            Phase::Joining(_) => {
-                let refusal = founding::refusal_for_version_one(
-                    MembershipState::NoFounder,
-                    sender.endpoint.host,
-                    self.id,
-                );
-                Answer { refusal, view: Some(View::Joining) }
-            }
-            Phase::Running(running) => running.answer_founding_query(sender.endpoint),
+            Phase::Joining(_) => View::Joining,
+            Phase::Running(running) => running.answer_founding_query(sender),
             Phase::Opening(_) | Phase::Ended(_) => {
                 return answer_from_records(self.id, sender, context);
             }
         };
-        context.send_after_sync(sender.endpoint, Frame::FoundingAnswer { group: self.id, answer });
+        context.send_after_sync(sender, Frame::FoundingAnswer { group: self.id, view });
     }
 
     pub(crate) fn on_founding_answer(
         &mut self,
         sender: Endpoint,
-        answer: Answer,
+        view: View,
         context: &mut Context,
     ) {
         let admission = match &mut self.phase {
             Phase::Founding(pending_member, founder) => {
-                pending_member.on_reference(sender, &answer);
-                match pending_member.on_started(&answer, context.host()) {
+                pending_member.on_reference(sender, &view);
+                match pending_member.on_started(&view, context.host()) {
                     Some(admission) => Ok(Some(admission)),
-                    None => founder.on_answer(sender, answer, pending_member, context),
+                    None => founder.on_answer(sender, view, pending_member, context),
                 }
             }
-            Phase::Joining(pending_member) => return pending_member.on_reference(sender, &answer),
+            Phase::Joining(pending_member) => return pending_member.on_reference(sender, &view),
             _ => return,
         };
         self.admit(admission, context);
@@ -430,54 +418,24 @@ impl Group {
 /// Builds the response to a `FoundingQuery` for a group that already exists. A host sends a
 /// `FoundingQuery` to learn the state of a group that it has not joined yet.
 fn started_answer(
-    group: GroupId,
-    member_identity: MemberIdentity,
+    identity: GroupIdentity,
     asker: Endpoint,
     members: &Members,
     founders: &Founders,
-) -> Answer {
+) -> View {
     let membership_state = founding::membership_state(asker, members, founders);
-    let view = View::Started {
-        identity: member_identity.identity,
-        founders: founders.clone(),
-        membership_state,
-    };
-    // In protocol version 1, the response `Member` tells the asker that it is a founder. That would
-    // be wrong for an asker that joined later. So base the version 1 response for such an asker on
-    // `NoFounder`.
-    let as_founder = match membership_state {
-        MembershipState::Member(_) if founders.folder_of(asker.host).is_none() => {
-            MembershipState::NoFounder
-        }
-        membership_state => membership_state,
-    };
-    Answer {
-        refusal: founding::refusal_for_version_one(as_founder, asker.host, group),
-        view: Some(view),
-    }
+    View::Started { identity, founders: founders.clone(), membership_state }
 }
 
 /// Responds to a `FoundingQuery` for a group that is not running on this host. With that query, a
 /// non-member requests the group's state. The response is built from the group's stored records.
-pub(crate) fn answer_from_records(group: GroupId, sender: Sender, context: &mut Context) {
+pub(crate) fn answer_from_records(group: GroupId, sender: Endpoint, context: &mut Context) {
     let read = |storage: GroupStorage| GroupRecords::read(&storage);
     let records = context.disk.folder.group(group.0).and_then(read).unwrap_or_default();
-    let answer = match records.member_identity {
-        Some(member_identity) => started_answer(
-            group,
-            member_identity,
-            sender.endpoint,
-            &Members::default(),
-            &records.founders,
-        ),
-        // Do not respond to a host of protocol version 1. It does not know `View::NotOpen`, and
-        // would interpret the response as a confirmation or a refusal.
-        None if sender.version < super::formats::Version::TWO => return,
+    let Some(MemberIdentity { identity, .. }) = records.member_identity else {
         // This response relies on no write. It must not wait for a sync, which a full disk delays.
-        None => {
-            let answer = Answer { refusal: None, view: Some(View::NotOpen) };
-            return context.peers.send(sender.endpoint, &Frame::FoundingAnswer { group, answer });
-        }
+        return context.peers.send(sender, &Frame::FoundingAnswer { group, view: View::NotOpen });
     };
-    context.send_after_sync(sender.endpoint, Frame::FoundingAnswer { group, answer });
+    let view = started_answer(identity, sender, &Members::default(), &records.founders);
+    context.send_after_sync(sender, Frame::FoundingAnswer { group, view });
 }

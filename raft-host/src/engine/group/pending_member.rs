@@ -11,8 +11,7 @@ use super::running::Running;
 use crate::engine::commands::Calls;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
-use crate::engine::formats::Version;
-use crate::engine::formats::founding::{Answer, MembershipState, View};
+use crate::engine::formats::founding::{MembershipState, View};
 use crate::engine::formats::frame::{Frame, GroupFrame};
 use crate::engine::formats::records::{Founders, GroupRecords, MemberIdentity};
 use crate::engine::ids::{Endpoint, GroupId, GroupTag, HostId, MemberId, Route};
@@ -133,10 +132,10 @@ impl PendingMember {
         });
     }
 
-    pub(super) fn on_reference(&mut self, sender: Endpoint, answer: &Answer) {
-        let reference = match answer.view {
-            Some(View::Started { identity, .. }) => Reference::Member(identity),
-            Some(View::Founding { is_refused: false, .. }) => Reference::Founding,
+    pub(super) fn on_reference(&mut self, sender: Endpoint, view: &View) {
+        let reference = match *view {
+            View::Started { identity, .. } => Reference::Member(identity),
+            View::Founding { is_refused: false, .. } => Reference::Founding,
             _ => Reference::Silent,
         };
         self.references.insert(sender, reference);
@@ -146,15 +145,9 @@ impl PendingMember {
     /// host, with its current data folder, as a member. This host accepts that only if it has
     /// stored a claim: its earlier agreement to be that member. It then returns an `Admission`,
     /// which holds the details needed to start as the member.
-    pub(super) fn on_started(&self, answer: &Answer, own: HostId) -> Option<Admission> {
-        let Some(View::Started {
-            identity,
-            founders,
-            membership_state: MembershipState::Member(member),
-        }) = &answer.view
-        else {
-            return None;
-        };
+    pub(super) fn on_started(&self, view: &View, own: HostId) -> Option<Admission> {
+        let View::Started { identity, founders, membership_state } = view else { return None };
+        let MembershipState::Member(member) = membership_state else { return None };
         let member_identity = MemberIdentity { member: *member, identity: *identity };
         let founders = if *member == own.as_founder() { founders } else { &Founders::default() };
         let admission = Admission { member_identity, founders: founders.clone(), is_first: false };
@@ -217,13 +210,13 @@ impl PendingMember {
     fn ask_reference(&self, host: HostId, context: &mut Context) -> Reference {
         let directory = &context.peers.directory;
         match directory.named(host).copied() {
-            Some(link) if link.version >= Version::TWO => {
+            Some(link) => {
                 let endpoint = Endpoint { host, folder: link.folder };
                 context.peers.send(endpoint, &Frame::FoundingQuery { group: self.group() });
                 self.references.get(&endpoint).copied().unwrap_or(Reference::Pending)
             }
             None if !directory.was_tried(Route { host, folder: None }) => Reference::Pending,
-            _ => Reference::Silent,
+            None => Reference::Silent,
         }
     }
 
@@ -239,26 +232,15 @@ impl PendingMember {
         context: &mut Context,
     ) -> Option<Admission> {
         let member_identity = addressed_member(tag, message)?;
-        // A leader with protocol version 1 sends no invitations, so its Raft message counts as one.
-        // But this host must not resume the role of a member after losing that member's data. So
-        // the message does not count as an invitation if it is for a member id that this host has
-        // given up, or for this host's id as an initial member when the original data folder was
-        // lost.
-        let is_invitation = sender.version < Version::TWO
-            && !self.records.has_left(member_identity)
-            && (self.records.founders.0.is_empty()
-                || member_identity.member != context.host().as_founder());
-        if self.records.may_take(member_identity) || is_invitation {
+        if self.records.may_take(member_identity) {
             let founders = &self.records.founders;
             let is_founder = member_identity.member == context.host().as_founder()
                 && member_identity.identity == founders.identity();
             let founders = if is_founder { founders.clone() } else { Founders::default() };
             return Some(Admission { member_identity, founders, is_first: false });
         }
-        if sender.version >= Version::TWO {
-            let notice = GroupFrame::Left { member: member_identity.member };
-            context.peers.send_to_group(sender.endpoint, tag, notice);
-        }
+        let notice = GroupFrame::Left { member: member_identity.member };
+        context.peers.send_to_group(sender.endpoint, tag, notice);
         None
     }
 

@@ -23,8 +23,8 @@ pub(crate) struct Observation {
     pub(crate) is_running: bool,
     /// How far the member's applied index lags behind the commit index.
     pub(crate) lag: Lag,
-    /// The member's last health report. A host with a protocol version below 3 sends no reports, so
-    /// the index of its last log entry is used as its applied index.
+    /// The member's last health report. If its host has never connected, its match index counts as
+    /// its applied index.
     pub(crate) health_report: HealthReport,
 }
 

@@ -207,12 +207,12 @@ impl Engine {
         match frame {
             Frame::Group(tag, frame) => self.on_group_frame(sender, tag, frame, env)?,
             Frame::FoundingQuery { group: id } => match self.groups.touch(id) {
-                Some(group) => group.on_founding_query(sender, context),
-                None => answer_from_records(id, sender, context),
+                Some(group) => group.on_founding_query(sender.endpoint, context),
+                None => answer_from_records(id, sender.endpoint, context),
             },
-            Frame::FoundingAnswer { group, answer } => {
+            Frame::FoundingAnswer { group, view } => {
                 if let Some(group) = self.groups.touch(group) {
-                    group.on_founding_answer(sender.endpoint, answer, context);
+                    group.on_founding_answer(sender.endpoint, view, context);
                 }
             }
             Frame::SnapshotFrom { offset } => context.snapshots.on_wanted(connection, offset),

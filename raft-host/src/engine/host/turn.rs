@@ -266,7 +266,7 @@ impl Engine {
         let timeout = self.context.election_timeout();
         let before = std::mem::take(&mut self.skewed);
         for (endpoint, link) in self.context.peers.directory.links() {
-            let skew = link.clock_offset.map_or(0, |offset| offset - offset_of(time, now));
+            let skew = link.clock_offset - offset_of(time, now);
             if skew.abs() <= tolerance(timeout) && !link.is_delayed {
                 continue;
             }

@@ -14,7 +14,7 @@ use std::time::Duration;
 use raftcore_log::SnapshotReader;
 
 use super::failure::{Failure, guarded};
-use super::formats::Version;
+use super::formats::FormatVersion;
 use crate::types::state_machine::{Frozen, RAN_DEFAULT, StateMachine};
 use apply::Application;
 use digest::{Digested, Order};
@@ -44,12 +44,12 @@ pub(crate) struct Machine {
 /// The active versions of a group: the host's format version and the state machine version.
 #[derive(Clone, Copy)]
 pub(crate) struct Versions {
-    pub(crate) format: Version,
+    pub(crate) format: FormatVersion,
     pub(crate) machine: u32,
 }
 
 impl Versions {
-    pub(crate) const FIRST: Self = Self { format: Version::ONE, machine: 1 };
+    pub(crate) const FIRST: Self = Self { format: FormatVersion::ONE, machine: 1 };
 }
 
 pub(crate) enum Task {
@@ -181,7 +181,7 @@ impl Machine {
         })?
     }
 
-    fn raise_version(&mut self, version: Version) {
+    fn raise_version(&mut self, version: FormatVersion) {
         if version > self.versions.format {
             self.versions.format = version;
             self.program.set_format_version(version.0);

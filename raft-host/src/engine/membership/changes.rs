@@ -7,8 +7,8 @@
 
 use raftcore::{ConfChangeKind, Membership};
 
-use crate::engine::formats::Version;
 use crate::engine::formats::decision::Decision;
+use crate::engine::formats::{FormatVersion, Protocol};
 use crate::engine::ids::{FolderId, MemberId};
 use crate::engine::state::members::{Member, Members};
 use crate::types::status::Health;
@@ -25,10 +25,10 @@ pub(crate) struct Facts {
     /// one data folder. This is false if the host has come back with a different folder, for
     /// example after losing its disk.
     pub(crate) is_connected: bool,
-    /// The id of the member's data folder, and the latest format version that its host supports.
+    /// The id of the member's data folder, and the protocol that its host has announced.
     /// The leader needs both to raise the group's format version, because that step also records
     /// any initial member's folder id that the member table still lacks.
-    pub(crate) supports: Option<(FolderId, Version)>,
+    pub(crate) supports: Option<(FolderId, Protocol)>,
     /// The id of the data folder with which the member's host accepted an invitation to join.
     /// `None` if the host has not accepted one.
     pub(crate) invitee: Option<FolderId>,
@@ -52,7 +52,7 @@ pub(crate) enum Step {
 /// A group as its leader sees it.
 pub(crate) struct Situation<'a> {
     pub(crate) leader: MemberId,
-    pub(crate) version: Version,
+    pub(crate) version: FormatVersion,
     pub(crate) members: &'a Members,
     pub(crate) configuration: &'a Membership,
     pub(crate) facts: &'a dyn Fn(&Member) -> Facts,
@@ -71,7 +71,7 @@ impl Situation<'_> {
 
     /// Raises the format version once every member supports the latest one.
     pub(crate) fn raise_version(&self) -> Option<Step> {
-        if self.version >= Version::LATEST_REPLICATED {
+        if self.version >= FormatVersion::LATEST {
             return None;
         }
         let mut unbound = Vec::new();
@@ -83,7 +83,7 @@ impl Situation<'_> {
         for member in self.members.iter().filter(has_begun) {
             let supports = (self.facts)(member).supports;
             let (folder, _) =
-                supports.filter(|(_, version)| *version >= Version::LATEST_REPLICATED)?;
+                supports.filter(|(_, protocol)| *protocol >= Protocol::WITH_LATEST_FORMAT)?;
             unbound.extend(member.folder.is_none().then_some((member.id, folder)));
         }
         Some(Step::RaiseVersion(unbound))
@@ -93,7 +93,8 @@ impl Situation<'_> {
     /// Returns `None` if no such decision is needed. The next change cannot start until the latest
     /// one is final.
     fn settle(&self) -> Option<Step> {
-        let is_due = self.version >= Version::TWO && !self.members.is_settled(self.configuration);
+        let is_due =
+            self.version >= FormatVersion::TWO && !self.members.is_settled(self.configuration);
         is_due.then_some(Step::Decide(Decision::Settle))
     }
 
@@ -115,7 +116,7 @@ impl Situation<'_> {
                 // later removals until it succeeds or is refused (see below). Version 1 has no way
                 // to refuse it, and no order among removals. So leave it pending there, and try the
                 // next one.
-                Err(_) if self.version < Version::TWO => {}
+                Err(_) if self.version < FormatVersion::TWO => {}
                 // A refusal would also cancel an `add_member` that has succeeded, so keep waiting.
                 // This member is not live, so the group can commit only with a majority of the
                 // others, and then the removal goes ahead. With a live one, the wait might not end.
@@ -219,7 +220,7 @@ mod tests {
         behind: &[u64],
         is_removal_overdue: bool,
     ) -> Option<Step> {
-        let version = Version::TWO;
+        let version = FormatVersion::TWO;
         let mut members = Members::founded(3);
         let configuration = voters(1..=3);
         members.settle(&configuration);

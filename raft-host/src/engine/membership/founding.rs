@@ -8,14 +8,10 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::engine::formats::founding::{Answer, MembershipState, View};
+use crate::engine::formats::founding::{MembershipState, View};
 use crate::engine::formats::records::{Founders, MemberIdentity};
-use crate::engine::ids::{Endpoint, GroupId, HostId};
+use crate::engine::ids::{Endpoint, HostId};
 use crate::engine::state::members::Members;
-
-/// Hosts that use protocol version 1 give the reason for a refusal only as text. This phrase in the
-/// text means that the group has recorded a different data folder for the refused host.
-const ANOTHER_FOLDER: &str = "had another folder";
 
 /// Why a host cannot take part in founding (creating) a group.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -32,8 +28,6 @@ pub(crate) enum Objection {
     OtherFounders { reporter: HostId, founders: Vec<u64> },
     /// The data folder of a founder changed while the other founders were starting.
     FolderChanged(HostId),
-    /// The text of a refusal from a host that uses protocol version 1.
-    Text(String),
 }
 
 impl fmt::Display for Objection {
@@ -42,7 +36,7 @@ impl fmt::Display for Objection {
             // raft-cli/src/wording.rs matches the beginnings of the messages with "add_member".
             Self::AnotherFolder { reporter, host } => write!(
                 f,
-                "host {host} {ANOTHER_FOLDER} in this group, according to host {reporter}. If \
+                "host {host} had another folder in this group, according to host {reporter}. If \
                  its disk was lost, keep it running and add it again with add_member. If this is \
                  a new cluster, stop the old cluster's hosts, and start with an empty folder"
             ),
@@ -69,11 +63,10 @@ impl fmt::Display for Objection {
             ),
             Self::FolderChanged(host) => write!(
                 f,
-                "host {host} {ANOTHER_FOLDER} earlier, while the group was being created. If the \
+                "host {host} had another folder earlier, while the group was being created. If the \
                  group has never worked, stop all founders, empty their data folders and start \
                  them again"
             ),
-            Self::Text(text) => f.write_str(text),
         }
     }
 }
@@ -176,7 +169,7 @@ impl Founding {
     /// then, a founder that reconnects with a different folder replaces its earlier record.
     /// Replacing the record is safe, because the group cannot start before this host has confirmed
     /// all folders.
-    pub(crate) fn meet(&mut self, founder: Endpoint) -> bool {
+    fn meet(&mut self, founder: Endpoint) -> bool {
         if self.founders.folder_of(founder.host) == Some(founder.folder) {
             return true;
         }
@@ -188,29 +181,24 @@ impl Founding {
         true
     }
 
-    /// Builds this host's response to `asker`, a host that wants to create or join the group and
-    /// first asks for the group's state.
-    pub(crate) fn answer(&self, asker: Endpoint, group: GroupId, is_refused: bool) -> Answer {
-        let membership_state = membership_state(asker, &Members::default(), &self.founders);
-        let view = Some(View::Founding { founders: self.founders.clone(), is_refused });
-        Answer { refusal: refusal_for_version_one(membership_state, asker.host, group), view }
+    /// Builds the response to a host that wants to create or join the group, and first asks for the
+    /// group's state.
+    pub(crate) fn view(&self, is_refused: bool) -> View {
+        View::Founding { founders: self.founders.clone(), is_refused }
     }
 
-    pub(crate) fn on_founder_answer(&mut self, sender: Endpoint, answer: Answer) {
+    pub(crate) fn on_founder_answer(&mut self, sender: Endpoint, view: View) {
         let reporter = sender.host;
-        let reply = match answer.view {
-            Some(View::NotOpen) => return,
-            Some(View::Joining) => {
+        let reply = match view {
+            View::NotOpen => return,
+            View::Joining => {
                 Reply::Objects(Objection::other_founders(reporter, &Founders::default()))
             }
-            Some(View::Founding { founders, .. }) => self.compare(sender, &founders),
-            Some(View::Started { membership_state: MembershipState::MayBeInvited, .. }) => {
-                Reply::Waits
-            }
-            Some(View::Started { membership_state, .. }) => {
+            View::Founding { founders, .. } => self.compare(sender, &founders),
+            View::Started { membership_state: MembershipState::MayBeInvited, .. } => Reply::Waits,
+            View::Started { membership_state, .. } => {
                 Reply::Objects(Objection::of_started_group(membership_state, reporter, self.own))
             }
-            None => self.on_version_one_answer(sender, answer.refusal),
         };
         self.replies.insert(reporter, reply);
     }
@@ -219,25 +207,20 @@ impl Founding {
     /// handles the response of a host that is not an initial member. If that host knows that the
     /// group already exists, the result is an objection to bootstrapping. The caller must store the
     /// objection, because that host may be unreachable after this host restarts.
-    pub(crate) fn on_other_answer(
-        &mut self,
-        reporter: HostId,
-        answer: Answer,
-    ) -> Option<Objection> {
-        if answer.view != Some(View::NotOpen) {
+    pub(crate) fn on_other_answer(&mut self, reporter: HostId, view: View) -> Option<Objection> {
+        if view != View::NotOpen {
             self.replies.remove(&reporter);
         }
-        match answer.view {
-            Some(View::Started { membership_state, .. }) => {
+        match view {
+            View::Started { membership_state, .. } => {
                 Some(Objection::of_started_group(membership_state, reporter, self.own))
             }
-            Some(View::Founding { founders, .. }) if founders.contains(self.own) => {
+            View::Founding { founders, .. } if founders.contains(self.own) => {
                 let objection = Objection::other_founders(reporter, &founders);
                 self.replies.insert(reporter, Reply::Objects(objection));
                 None
             }
-            Some(_) => None,
-            None => answer.refusal.filter(|it| it.contains(ANOTHER_FOLDER)).map(Objection::Text),
+            _ => None,
         }
     }
 
@@ -255,18 +238,6 @@ impl Founding {
         let mut hosts = theirs.hosts();
         let changed = hosts.find(|host| theirs.folder_of(*host) != self.founders.folder_of(*host));
         changed.map_or(Reply::Confirms, |host| Reply::Objects(Objection::FolderChanged(host)))
-    }
-
-    /// Handles a response from a host with protocol version 1. In later versions, a response lists
-    /// the data folders of all initial members, and this host compares them. A version 1 response
-    /// has no such list. Without a refusal, it means only that the sender accepts the data folder
-    /// of the host that asked.
-    fn on_version_one_answer(&mut self, sender: Endpoint, refusal: Option<String>) -> Reply {
-        match refusal {
-            Some(text) => Reply::Objects(Objection::Text(text)),
-            None if self.meet(sender) => Reply::Confirms,
-            None => Reply::Objects(Objection::FolderChanged(sender.host)),
-        }
     }
 
     /// This host's member identity, once all founders have confirmed and no host objects to
@@ -303,23 +274,6 @@ pub(crate) fn membership_state(
     }
 }
 
-/// Returns the refusal text for `host`, which uses protocol version 1 and wants to create the
-/// group. Returns `None` if `host` is a founder, because a founder is not refused.
-pub(crate) fn refusal_for_version_one(
-    membership_state: MembershipState,
-    host: HostId,
-    group: GroupId,
-) -> Option<String> {
-    match membership_state {
-        MembershipState::Member(member) if member == host.as_founder() => None,
-        MembershipState::AnotherFolder => Some(format!(
-            "host {host} {ANOTHER_FOLDER} in group {group}. If its disk was lost, remove it from \
-             the group and add it again"
-        )),
-        _ => Some(format!("host {host} is not a founder of group {group}")),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -342,9 +296,8 @@ mod tests {
         let pairs = (0..all.len()).flat_map(|a| (0..all.len()).map(move |b| (a, b)));
         let pairs: Vec<_> = pairs.filter(|(a, b)| a != b).collect();
         for (asker, other) in pairs.repeat(2) {
-            let from = all[asker].0;
             let to = all[other].0;
-            let answer = all[other].1.answer(from, GroupId(1), false);
+            let answer = all[other].1.view(false);
             if all[asker].1.founders().contains(to.host) {
                 all[asker].1.on_founder_answer(to, answer);
             } else {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::BytesMut;
 
 use crate::engine::environment::Certificate;
-use crate::engine::formats::Version;
+use crate::engine::formats::Protocol;
 use crate::engine::formats::records::Incarnation;
 use crate::engine::ids::{Endpoint, HostId};
 
@@ -14,8 +14,8 @@ use crate::engine::ids::{Endpoint, HostId};
 pub(super) struct Remote {
     pub(super) host: HostId,
     pub(super) incarnation: Incarnation,
-    pub(super) version: Version,
-    pub(super) clock_offset: Option<i128>,
+    pub(super) protocol: Protocol,
+    pub(super) clock_offset: i128,
 }
 
 impl Remote {

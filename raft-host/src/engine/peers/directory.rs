@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::engine::formats::Version;
+use crate::engine::formats::Protocol;
 use crate::engine::ids::{ConnectionId, Endpoint, FolderId, HostId, Route};
 use crate::types::event::Event;
 
@@ -48,12 +48,12 @@ pub(crate) struct Link {
     pub(crate) folder: FolderId,
     /// The connection on which frames are sent.
     pub(crate) connection: Option<ConnectionId>,
-    pub(crate) version: Version,
+    pub(crate) protocol: Protocol,
     /// When the latest connection was opened.
     pub(crate) opened: Duration,
     pub(crate) last_heard: Duration,
     /// The peer's wall clock minus this host's monotonic clock, in microseconds.
-    pub(crate) clock_offset: Option<i128>,
+    pub(crate) clock_offset: i128,
     /// Whether nothing was received from the peer for an election timeout.
     pub(crate) is_silent: bool,
     /// Whether what arrives from the peer is old, because the connection carries less than is sent.

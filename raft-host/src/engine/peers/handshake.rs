@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::engine::formats::Version;
+use crate::engine::formats::Protocol;
 use crate::engine::formats::frame::RefusalKind;
 use crate::engine::formats::hello::{self, Hello};
 use crate::engine::formats::records::Incarnation;
@@ -24,7 +24,13 @@ pub(crate) struct Local {
 /// Why a peer's `Hello` frame is refused. The message is shown on both hosts.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Refusal {
-    Version(Version),
+    /// The peer supports only protocols below `Protocol::OLDEST`.
+    Outdated {
+        host: HostId,
+        protocol: Protocol,
+    },
+    /// The peer no longer supports this host's protocol.
+    TooNew(Protocol),
     /// The connection has reached a different host than the one that was dialed.
     WrongHost {
         expected: HostId,
@@ -51,13 +57,15 @@ impl Local {
     pub(super) fn hello(&self, to: HostId, is_for_snapshot: bool, time: u64) -> Hello {
         let groups = self.groups.iter().map(|(&group, &identity)| GroupTag { group, identity });
         Hello {
-            version: Version::LATEST,
-            oldest_version: Version::ONE,
+            protocol: Protocol::LATEST,
+            // With `Protocol::OLDEST` here, an outdated peer would refuse this host first, and
+            // neither host would show the advice of `Refusal::Outdated`.
+            oldest_protocol: Protocol(1),
             host: self.host,
             to,
             incarnation: self.incarnation,
             is_for_snapshot,
-            time: Some(time),
+            time,
             cluster: self.cluster.clone(),
             groups: groups.take(hello::MAX_GROUPS).collect(),
         }
@@ -70,8 +78,11 @@ impl Local {
         hello: &Hello,
         dialed: Option<HostId>,
     ) -> Result<(), Refusal> {
-        if hello.version < Version::ONE || hello.oldest_version > Version::LATEST {
-            return Err(Refusal::Version(hello.version));
+        if hello.protocol < Protocol::OLDEST {
+            return Err(Refusal::Outdated { host: hello.host, protocol: hello.protocol });
+        }
+        if hello.oldest_protocol > Protocol::LATEST {
+            return Err(Refusal::TooNew(hello.protocol));
         }
         if hello.to != self.host {
             return Err(Refusal::WrongHost { expected: hello.to, found: self.host });
@@ -124,11 +135,17 @@ impl fmt::Display for Refusal {
             here. Check first which cluster has your data: a host's folder may be the only copy. \
             See \"Another cluster's folder\" in the guide (docs/src/host-members.md)";
         match self {
-            Self::Version(Version(other)) => write!(
+            Self::Outdated { host, protocol: Protocol(protocol) } => write!(
+                f,
+                "host {host} uses version {protocol} of the protocol, which is no longer \
+                 supported: upgrade it through raftcore 0.1.9, or stop all hosts and upgrade them \
+                 together"
+            ),
+            Self::TooNew(Protocol(other)) => write!(
                 f,
                 "versions {other} and {} of the protocol do not work together: upgrade the older \
                  host",
-                Version::LATEST.0
+                Protocol::LATEST.0
             ),
             Self::WrongHost { expected, found } => write!(
                 f,
@@ -188,14 +205,14 @@ mod tests {
 
     #[test]
     fn adjacent_protocol_versions_are_compatible() {
-        let is_accepted = |version, oldest| {
-            let version = Version(version);
-            let hello = Hello { version, oldest_version: Version(oldest), ..Hello::example() };
+        let is_accepted = |newest, oldest| {
+            let [protocol, oldest_protocol] = [newest, oldest].map(Protocol);
+            let hello = Hello { protocol, oldest_protocol, ..Hello::example() };
             local(&[], None).check_addressing(&hello, None).is_ok()
         };
-        let latest = Version::LATEST.0;
-        assert!(is_accepted(1, 1) && is_accepted(latest, 1) && is_accepted(latest + 1, latest));
-        assert!(!is_accepted(latest + 2, latest + 1) && !is_accepted(0, 0));
+        let latest = Protocol::LATEST.0;
+        assert!(is_accepted(3, 1) && is_accepted(latest, 1) && is_accepted(latest + 1, latest));
+        assert!(!is_accepted(latest + 2, latest + 1) && !is_accepted(2, 1) && !is_accepted(0, 0));
     }
 
     #[test]

@@ -17,7 +17,6 @@ const MAX_FOLDERS: usize = 16;
 #[derive(Debug)]
 pub(crate) struct Known {
     /// For each host, one record per data folder, with the most recently seen folder first.
-    /// Releases that support only version 1 of the storage format read only the first record.
     hosts: BTreeMap<HostId, Vec<Incarnation>>,
     /// The hosts whose record on disk is older than their record in memory.
     changed: BTreeSet<HostId>,

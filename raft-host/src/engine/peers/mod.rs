@@ -25,7 +25,6 @@ use bytes::BytesMut;
 use raftcore::Message;
 
 use super::environment::Environment;
-use super::formats::Version;
 use super::formats::frame::{self, Frame, GroupFrame};
 use super::formats::records::Incarnation;
 use super::ids::{ConnectionId, Endpoint, GroupTag, HostId, Route};
@@ -51,10 +50,6 @@ const MAX_DIAL_PAUSE: Duration = Duration::from_secs(2);
 const PINGS_PER_ELECTION: u32 = 5;
 /// A silent connection is closed after this many election timeouts.
 const SILENT_ELECTION_TIMEOUTS: u32 = 4;
-/// How often this host announces its data folder's epoch (sync count) to a peer on protocol version
-/// 1, in election timeouts. The interval is long because each announcement makes such a peer sync
-/// its disk.
-const EPOCH_INTERVAL_FOR_VERSION_ONE: u32 = 10;
 
 /// The readings of the monotonic clock and the wall clock, taken once per iteration of the event
 /// loop.
@@ -90,7 +85,6 @@ pub(crate) struct Peers {
     next_connection: u64,
     /// Connections that the environment has not been asked to dial yet.
     to_dial: Vec<ConnectionId>,
-    next_epoch_for_version_one: Duration,
 }
 
 impl Peers {
@@ -109,7 +103,6 @@ impl Peers {
             connections: BTreeMap::new(),
             next_connection: 1,
             to_dial: Vec::new(),
-            next_epoch_for_version_one: Duration::ZERO,
         }
     }
 
@@ -171,21 +164,13 @@ impl Peers {
         self.directory.forget_unused();
         self.directory.find_silent(now, self.election_timeout);
         self.dial(now);
-        let tells_version_one = now >= self.next_epoch_for_version_one;
-        if tells_version_one {
-            self.next_epoch_for_version_one =
-                now + self.election_timeout * EPOCH_INTERVAL_FOR_VERSION_ONE;
-        }
         for connection in self.connections.values_mut() {
-            let Phase::Open(remote) = connection.phase else { continue };
-            if remote.version >= Version::TWO || tells_version_one {
-                tell_epoch(connection, self.local.incarnation);
-            }
+            let Phase::Open(_) = connection.phase else { continue };
+            tell_epoch(connection, self.local.incarnation);
             if now >= connection.next_ping {
                 connection.next_ping = now + self.election_timeout / PINGS_PER_ELECTION;
                 connection.free_empty_buffers();
-                Frame::Ping { time: Some(time), leads, echo: connection.echo }
-                    .put(&mut connection.output);
+                Frame::Ping { time, leads, echo: connection.echo }.put(&mut connection.output);
             }
         }
         let limit = self.silence_limit();
@@ -322,9 +307,7 @@ impl Peers {
     fn output(&mut self, route: Route) -> Option<&mut BytesMut> {
         let link = self.directory.link(route)?;
         let connection = self.connections.get_mut(&link.connection?)?;
-        if link.version >= Version::TWO {
-            tell_epoch(connection, self.local.incarnation);
-        }
+        tell_epoch(connection, self.local.incarnation);
         Some(&mut connection.output)
     }
 

@@ -7,7 +7,6 @@ use super::handshake::Refusal;
 use super::known::is_same_run;
 use super::{Clocks, Peers, offset_of, tolerance};
 use crate::engine::environment::Environment;
-use crate::engine::formats::Version;
 use crate::engine::formats::frame::{Frame, MAX_FIRST_FRAME_BYTES, MAX_FRAME_BYTES, RefusalKind};
 use crate::engine::formats::hello::Hello;
 use crate::engine::ids::{ConnectionId, Endpoint};
@@ -22,7 +21,6 @@ const MAX_KNOWN_HOSTS: usize = 1024;
 pub(crate) struct Sender {
     pub(crate) connection: ConnectionId,
     pub(crate) endpoint: Endpoint,
-    pub(crate) version: Version,
 }
 
 /// An event received on a connection.
@@ -37,10 +35,6 @@ pub(crate) enum Received {
     /// This host's data folder is an outdated copy: another host has seen a later state of the
     /// folder.
     OldCopy(String),
-}
-
-fn clock_offset(time: Option<u64>, clocks: Clocks) -> Option<i128> {
-    time.map(|time| offset_of(time, clocks.now))
 }
 
 /// Shortens a Unix time in microseconds for the `echo` of a ping.
@@ -82,11 +76,7 @@ impl Peers {
             let Some(frame) = Frame::take(&mut connection.input, max_bytes)? else {
                 return Ok(None);
             };
-            let sender = |remote: Remote| Sender {
-                connection: id,
-                endpoint: remote.endpoint(),
-                version: remote.version,
-            };
+            let sender = |remote: Remote| Sender { connection: id, endpoint: remote.endpoint() };
             match (frame, welcomed) {
                 (Frame::Hello(hello), _) => {
                     self.on_hello(id, &hello, clocks, env, out)?;
@@ -118,14 +108,14 @@ impl Peers {
                     self.known.update(remote.host, seen);
                 }
                 (Frame::Ping { time, leads, echo }, Some(remote)) => {
-                    connection.echo = time.map(millis);
+                    connection.echo = Some(millis(time));
                     if let Some(link) = self.directory.link_mut(remote.endpoint()) {
                         // The peer has sent this ping after it got the one that it echoes.
                         let age =
                             echo.map_or(0, |echo| millis(clocks.time).wrapping_sub(echo) as i32);
                         link.is_delayed = i128::from(age) * 1000 > tolerance(self.election_timeout);
                         if !link.is_delayed {
-                            link.clock_offset = clock_offset(time, clocks);
+                            link.clock_offset = offset_of(time, clocks.now);
                         }
                         link.leads = leads;
                     }
@@ -159,22 +149,22 @@ impl Peers {
         if let Err(refusal) = checked {
             let kind = refusal.kind();
             let reason = refusal.to_string();
-            if kind != RefusalKind::WrongPeer {
+            if kind != RefusalKind::WrongPeer || matches!(refusal, Refusal::Outdated { .. }) {
                 out.warn(clocks.now, None, reason.clone());
             }
             Frame::Refused { kind, reason: reason.clone() }.put(&mut connection.output);
             return Err(reason);
         }
         env.on_identified(id.0);
-        let Hello { host, incarnation, version, is_for_snapshot, time, .. } = *hello;
+        let Hello { host, incarnation, protocol, is_for_snapshot, time, .. } = *hello;
         if connection.dialed.is_none() {
             connection.is_for_snapshot = is_for_snapshot;
             connection.told_epoch = self.local.incarnation.epoch;
             let answer = self.local.hello(host, is_for_snapshot, clocks.time);
             Frame::Hello(answer).put(&mut connection.output);
         }
-        let clock_offset = clock_offset(time, clocks);
-        connection.phase = Phase::Identified(Remote { host, incarnation, version, clock_offset });
+        let clock_offset = offset_of(time, clocks.now);
+        connection.phase = Phase::Identified(Remote { host, incarnation, protocol, clock_offset });
         self.known.update(host, incarnation);
         Ok(())
     }
@@ -236,7 +226,7 @@ impl Peers {
         if connection.is_for_snapshot {
             return;
         }
-        let Remote { host, version, clock_offset, .. } = remote;
+        let Remote { host, protocol, clock_offset, .. } = remote;
         let folder = remote.incarnation.folder;
         if let Some((_, address)) = &connection.dialed {
             self.directory.on_dial_finished(host, address, Some(folder));
@@ -244,7 +234,7 @@ impl Peers {
         let link = Link {
             folder,
             connection: Some(id),
-            version,
+            protocol,
             opened: clocks.now,
             last_heard: clocks.now,
             clock_offset,

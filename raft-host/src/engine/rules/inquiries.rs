@@ -49,8 +49,8 @@ pub(crate) struct Facts<'a> {
     pub(crate) is_caught_up: bool,
     /// The group's active state machine version.
     pub(crate) machine_version: u32,
-    /// Whether any member runs a release that is too old for these calls.
-    pub(crate) has_old_release: bool,
+    /// Whether the group stays in format version 1, which lacks these calls.
+    pub(crate) stays_in_version_one: bool,
     pub(crate) has_proposed_verify: bool,
     /// Whether a leader is known, and committed entries wait for this member's state machine.
     pub(crate) waits_for_machine: bool,
@@ -147,7 +147,7 @@ impl Inquiry {
         if facts.machine_version >= version {
             return Next::Answer(number_answer(u64::from(facts.machine_version)));
         }
-        if facts.has_old_release {
+        if facts.stays_in_version_one {
             return not_accepted(NEEDS_VERSION_TWO);
         }
         let mut routes = facts.others;
@@ -176,7 +176,7 @@ impl Inquiry {
     /// The next step of `verify`. All members compute a digest of their state at one log entry, and
     /// the call compares the digests.
     pub(crate) fn verify(&mut self, facts: Facts<'_>, context: &Context) -> Next {
-        if facts.has_old_release {
+        if facts.stays_in_version_one {
             return not_accepted(NEEDS_VERSION_TWO);
         }
         let Some(own) = facts.digests.get(self.nonce) else {

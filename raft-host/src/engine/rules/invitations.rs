@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::view::GroupView;
-use crate::engine::formats::Version;
+use crate::engine::formats::FormatVersion;
 use crate::engine::ids::{Endpoint, FolderId, MemberId, Route};
 use crate::engine::peers::Peers;
 use crate::engine::peers::directory::Directory;
@@ -37,9 +37,9 @@ pub(crate) fn is_in_place(member: &Member, directory: &Directory) -> bool {
 }
 
 /// The advice that a message gives for a member that has lost its data folder.
-pub(crate) fn cure_for_lost(version: Version, member: &Member) -> &'static str {
+pub(crate) fn cure_for_lost(version: FormatVersion, member: &Member) -> &'static str {
     // raft-cli/src/wording.rs matches the beginnings of the messages that end so.
-    if version < Version::TWO {
+    if version < FormatVersion::TWO {
         "remove it, then add it again with add_member"
     } else if member.never_votes {
         "add it again with add_learner"
@@ -53,7 +53,7 @@ impl Invitations {
     /// invitation. So does a host that has lost its data folder, once `add_member` is called for it
     /// again. A new member on that host then replaces the old one. Until that call, the lost folder
     /// causes only a warning.
-    pub(crate) fn tick(&mut self, group: &GroupView<'_>, peers: &Peers) -> Vec<Action> {
+    pub(crate) fn tick(&self, group: &GroupView<'_>, peers: &Peers) -> Vec<Action> {
         let directory = &peers.directory;
         let state = &group.applied.state;
         let staying = group.members.iter().filter(|it| !it.is_own && it.member.leaving.is_none());
@@ -85,21 +85,7 @@ impl Invitations {
                     address?
                 )));
             };
-            if link.version >= Version::TWO {
-                Some(Action::Invite(Endpoint { host, folder: link.folder }, member.id))
-            } else if state.version >= Version::TWO {
-                Some(Action::Warn(format!(
-                    "host {host} cannot join: its raftcore release is too old for the group's \
-                     format version. Upgrade that host"
-                )))
-            } else {
-                // The group must know which data folder a new member uses before it adds that
-                // member. Normally the host names the folder when it accepts the leader's
-                // invitation to join. Protocol version 1 has no invitations. So assume that the
-                // host accepts, and take the folder id from its connection.
-                self.accepted.insert(member.id, link.folder);
-                None
-            }
+            Some(Action::Invite(Endpoint { host, folder: link.folder }, member.id))
         });
         actions.collect()
     }
@@ -198,7 +184,7 @@ mod tests {
             never_votes: false,
             metadata: Box::default(),
         };
-        let cures = [Version::ONE, Version::LATEST].map(|it| cure_for_lost(it, &voter));
+        let cures = [FormatVersion::ONE, FormatVersion::LATEST].map(|it| cure_for_lost(it, &voter));
         assert_eq!(cures.map(|it| it.contains("add_member")), [true; 2], "{cures:#?}");
     }
 }

@@ -2,15 +2,13 @@
 //!
 //! There are two questions. An `Inquiry` frame asks for a member's `Report`: see `inquiries`. An
 //! `AppliedQuery` frame asks how far a member has applied the log, and the reply is a
-//! `Confirmation`. `wait_until_safe_to_stop` and the wait for a learner ask that, and so does a
-//! leader that chooses a successor among hosts that send no health reports.
+//! `Confirmation`. `wait_until_safe_to_stop` and the wait for a learner ask that.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use raftcore::Index;
 
-use crate::engine::formats::Version;
 use crate::engine::ids::{Endpoint, Route};
 use crate::engine::peers::directory::Directory;
 
@@ -39,17 +37,14 @@ pub(crate) struct Confirmation {
 
 impl Replies<Confirmation> {
     /// Whether the member at `route` has confirmed at least `wanted`: as high an index, in reply to
-    /// as recent a question. A host with protocol version 1 cannot reply, so a live connection to
-    /// it counts instead. That is weaker evidence. It shows only that the host's state machine does
-    /// not hang, because such a host would go silent.
+    /// as recent a question.
     pub(crate) fn confirms(
         &self,
         route: Route,
         wanted: Confirmation,
         directory: &Directory,
     ) -> bool {
-        let is_version_one = directory.link(route).is_some_and(|link| link.version < Version::TWO);
         let says_so = |it: &Confirmation| it.asked >= wanted.asked && it.applied >= wanted.applied;
-        directory.is_live(route) && (is_version_one || self.of(route).is_some_and(says_so))
+        directory.is_live(route) && self.of(route).is_some_and(says_so)
     }
 }

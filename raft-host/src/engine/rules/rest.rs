@@ -25,7 +25,7 @@ use raftcore::{BasicStatus, Body, Index, Membership, NodeId, RoleKind, SoftState
 
 use super::view::{GroupView, MemberView};
 use crate::engine::context::{Context, TICKS_PER_ELECTION};
-use crate::engine::formats::Version;
+use crate::engine::formats::FormatVersion;
 use crate::engine::ids::{MemberId, Route};
 use crate::engine::state::members::Member;
 use crate::types::status::Health;
@@ -232,7 +232,7 @@ impl Rest {
             !needs_step(it.member, &group.applied.configuration, context)
                 && (agrees(it) || !it.health.is_running())
         };
-        let is_idle = group.applied.state.version >= Version::TWO
+        let is_idle = group.applied.state.version >= FormatVersion::TWO
             && node.last_index == group.applied.position.index
             && node.transferring_to.is_none()
             && node.pending_reads == 0

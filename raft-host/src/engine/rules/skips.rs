@@ -14,26 +14,14 @@ use std::collections::BTreeMap;
 
 use raftcore::Index;
 
-use crate::engine::formats::Version;
 use crate::engine::formats::report::History;
-use crate::engine::ids::{HostId, MemberId, Route};
-use crate::engine::peers::directory::Directory;
+use crate::engine::ids::{HostId, MemberId};
 use crate::engine::state::applied::Applied;
 
 /// The advice when one member has applied a command that another one skips. Either side may hold
 /// the only copy of acknowledged commands, and no single member can tell which.
 pub(crate) const CURE: &str = "Delete nothing, start all members, and follow \"Members that \
                                disagree about a skip\" in the guide (docs/src/host-repairs.md)";
-
-/// Whether this member may exchange Raft messages with another member.
-pub(crate) enum Agreement {
-    Agreed,
-    /// The other member must first be asked which commands it skips.
-    Unknown,
-    /// The other member's host has protocol version 1. It cannot skip commands, so it would apply
-    /// those that this member skips.
-    OldRelease,
-}
 
 #[derive(Default)]
 pub(crate) struct Skips {
@@ -61,24 +49,6 @@ impl Skips {
 
     pub(crate) fn disagrees_with(&self, member: MemberId) -> bool {
         self.compared.get(&member) == Some(&false)
-    }
-
-    pub(crate) fn agreement(
-        &self,
-        member: MemberId,
-        route: Route,
-        directory: &Directory,
-    ) -> Agreement {
-        // Check the version first, even if the two members have already agreed on what to skip. The
-        // other host may have been downgraded since then.
-        let is_old = || directory.link(route).is_some_and(|link| link.version < Version::TWO);
-        if !self.commands.is_empty() && is_old() {
-            Agreement::OldRelease
-        } else if self.is_agreed_with(member) {
-            Agreement::Agreed
-        } else {
-            Agreement::Unknown
-        }
     }
 
     /// Returns the list to store instead of this one, if this one has obsolete numbers. A quorum

@@ -9,7 +9,7 @@ use super::invitations::cure_for_lost;
 use super::replies::{Confirmation, Replies};
 use super::view::GroupView;
 use crate::engine::environment::Awaited;
-use crate::engine::formats::Version;
+use crate::engine::formats::FormatVersion;
 use crate::engine::ids::{Caller, HostId, MemberId};
 use crate::engine::peers::Peers;
 use crate::engine::peers::directory::{Directory, Listing};
@@ -146,7 +146,7 @@ impl Wait {
         let version = facts.group.applied.state.version;
         let view = facts.group.staying(host).filter(|it| !it.member.may_be_replaced)?;
         if view.health != Health::Lost {
-            let is_settled = view.member.is_settled_voter || version < Version::TWO;
+            let is_settled = view.member.is_settled_voter || version < FormatVersion::TWO;
             return (is_settled && view.is_voter).then(|| Ok(Vec::new()));
         }
         // Name the cause and the cure, in place of the generic error for a timeout.

@@ -12,7 +12,6 @@ use bytes::Bytes;
 use raftcore::{Body, Index, Message, NodeId, Snapshot, SnapshotStatus, wire};
 use raftcore_log::SnapshotReader;
 
-use crate::engine::formats::Version;
 use crate::engine::formats::frame::{Frame, GroupFrame};
 use crate::engine::ids::{ConnectionId, GroupId, GroupTag, HostId, Route};
 use crate::engine::jobs::Work;
@@ -171,7 +170,7 @@ impl Outgoing {
             route.host
         );
         out.warn(now, Some(tag.group), warning);
-        if peers.directory.connected(route).is_some_and(|link| link.version >= Version::TWO) {
+        if peers.directory.is_connected(route) {
             peers.send_to_group(route, tag, GroupFrame::DialForSnapshot);
             self.awaiting_dial.push((stream, now + peers.silence_limit()));
         } else {

@@ -6,7 +6,7 @@ use raftcore::{ConfState, Entry, Membership, Position, wire};
 use super::State;
 use super::members::Member;
 use crate::engine::failure::Failure;
-use crate::engine::formats::Version;
+use crate::engine::formats::FormatVersion;
 use crate::engine::formats::command::MemberRequest;
 use crate::engine::formats::decision::Decision;
 use crate::types::error::{Answer, Error, number_answer};
@@ -52,7 +52,7 @@ impl Applied {
             }
             MemberRequest::Register { member, folder, address, metadata } => {
                 members.register(member, folder, address);
-                if let Some(metadata) = metadata.filter(|_| *version >= Version::TWO) {
+                if let Some(metadata) = metadata.filter(|_| *version >= FormatVersion::TWO) {
                     members.set_metadata(member, folder, metadata);
                 }
                 return Ok(Vec::new());
@@ -65,7 +65,7 @@ impl Applied {
     /// Later versions keep a removed member in the table until the leader has marked the removal as
     /// final.
     fn drop_departed_in_version_one(&mut self) {
-        if self.state.version < Version::TWO {
+        if self.state.version < FormatVersion::TWO {
             self.state.members.drop_departed(&self.configuration);
         }
     }

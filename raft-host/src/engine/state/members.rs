@@ -8,7 +8,7 @@ use std::fmt;
 use raftcore::Membership;
 
 use crate::engine::formats::decision::Decision;
-use crate::engine::formats::{Version, put_folder, put_text, take_folder, take_text};
+use crate::engine::formats::{FormatVersion, put_folder, put_text, take_folder, take_text};
 use crate::engine::ids::{Endpoint, FolderId, HostId, MemberId, Route};
 use crate::types::codec::{Put, Take};
 
@@ -139,7 +139,7 @@ impl Members {
     /// also allows the leader to replace that member if the member's data folder is lost.
     pub(crate) fn add(
         &mut self,
-        version: Version,
+        version: FormatVersion,
         host: HostId,
         address: Option<String>,
     ) -> MemberId {
@@ -148,7 +148,7 @@ impl Members {
             self.insert(Member::new(id, host, address));
             return id;
         };
-        if let Some(member) = self.get_mut(id).filter(|_| version >= Version::TWO) {
+        if let Some(member) = self.get_mut(id).filter(|_| version >= FormatVersion::TWO) {
             member.address = address.or(member.address.take());
             member.may_be_replaced = member.folder.is_some();
             member.never_votes = false;
@@ -166,7 +166,7 @@ impl Members {
         if self.staying(host).is_some_and(|member| !member.never_votes) {
             return None;
         }
-        let id = self.add(Version::TWO, host, address);
+        let id = self.add(FormatVersion::TWO, host, address);
         self.get_mut(id)?.never_votes = true;
         Some(id)
     }
@@ -183,11 +183,11 @@ impl Members {
     /// number can vote. So from version 2 on, the call returns the lowest number.
     pub(crate) fn remove(
         &mut self,
-        version: Version,
+        version: FormatVersion,
         host: HostId,
     ) -> Result<MemberId, CannotRemove> {
         let first = self.iter().find(|member| member.host == host).map(|member| member.id);
-        let first = first.filter(|_| version >= Version::TWO);
+        let first = first.filter(|_| version >= FormatVersion::TWO);
         let Some(id) = self.staying(host).map(|member| member.id) else {
             return first.ok_or(CannotRemove::NoMember(host));
         };
@@ -198,11 +198,11 @@ impl Members {
         Ok(first.unwrap_or(id))
     }
 
-    fn mark_leaving(&mut self, version: Version, id: MemberId) {
+    fn mark_leaving(&mut self, version: FormatVersion, id: MemberId) {
         let last = self.iter().filter_map(|member| member.leaving).max().unwrap_or(0);
         // `place` is this request's position in the order of removal requests. Format version 1
         // does not store that order, so it always uses zero.
-        let place = if version >= Version::TWO { last.saturating_add(1) } else { 0 };
+        let place = if version >= FormatVersion::TWO { last.saturating_add(1) } else { 0 };
         if let Some(member) = self.get_mut(id) {
             member.leaving.get_or_insert(place);
             member.may_be_replaced = false;
@@ -222,7 +222,7 @@ impl Members {
     /// Updates the table after a change of the Raft configuration.
     pub(crate) fn on_configuration(
         &mut self,
-        version: Version,
+        version: FormatVersion,
         old: &Membership,
         new: &Membership,
     ) {
@@ -286,8 +286,8 @@ impl Members {
         let host = member.host;
         let address = member.address.clone();
         let never_votes = member.never_votes;
-        self.mark_leaving(Version::TWO, id);
-        let successor = self.add(Version::TWO, host, address);
+        self.mark_leaving(FormatVersion::TWO, id);
+        let successor = self.add(FormatVersion::TWO, host, address);
         if let Some(successor) = self.get_mut(successor) {
             successor.never_votes = never_votes;
         }
@@ -315,7 +315,7 @@ impl Members {
     /// removal of any members, returns those members.
     pub(crate) fn decide(
         &mut self,
-        version: &mut Version,
+        version: &mut FormatVersion,
         decision: &Decision,
         configuration: &Membership,
     ) -> Vec<Member> {
@@ -350,7 +350,7 @@ impl Members {
         member.votes_in(configuration)
     }
 
-    pub(super) fn encode(&self, version: Version, out: &mut Vec<u8>) {
+    pub(super) fn encode(&self, version: FormatVersion, out: &mut Vec<u8>) {
         out.put_u64(self.next);
         out.put_u32(self.all.len() as u32);
         for member in &self.all {
@@ -359,7 +359,7 @@ impl Members {
             put_text(out, member.address.as_deref());
             put_folder(out, member.folder);
             out.put_bool(member.leaving.is_some());
-            if version >= Version::TWO {
+            if version >= FormatVersion::TWO {
                 out.put_u64(member.leaving.unwrap_or(0));
                 out.put_bool(member.is_settled_voter);
                 out.put_bool(member.may_be_replaced);
@@ -369,7 +369,7 @@ impl Members {
         }
     }
 
-    pub(super) fn decode(version: Version, from: &mut Take<'_>) -> Option<Self> {
+    pub(super) fn decode(version: FormatVersion, from: &mut Take<'_>) -> Option<Self> {
         let mut members = Self { all: Vec::new(), next: from.u64()? };
         for _ in 0..from.u32()? {
             let id = MemberId(from.u64()?);
@@ -377,7 +377,7 @@ impl Members {
             let mut member = Member::new(id, host, take_text(from)?);
             member.folder = take_folder(from)?;
             member.leaving = from.bool()?.then_some(0);
-            if version >= Version::TWO {
+            if version >= FormatVersion::TWO {
                 member.leaving = member.leaving.and(Some(from.u64()?));
                 member.is_settled_voter = from.bool()?;
                 member.may_be_replaced = from.bool()?;
@@ -393,7 +393,7 @@ impl Members {
     #[cfg(test)]
     pub(crate) fn founded(count: u64) -> Self {
         let mut members = Self::default();
-        members.on_configuration(Version::ONE, &Membership::default(), &voters(1..=count));
+        members.on_configuration(FormatVersion::ONE, &Membership::default(), &voters(1..=count));
         members
     }
 }
@@ -408,7 +408,7 @@ pub(crate) fn voters(ids: impl IntoIterator<Item = u64>) -> Membership {
 mod tests {
     use super::*;
 
-    const TWO: Version = Version::TWO;
+    const TWO: FormatVersion = FormatVersion::TWO;
 
     fn address(text: &str) -> Option<String> {
         Some(text.to_owned())
@@ -440,7 +440,7 @@ mod tests {
 
     #[test]
     fn adding_a_member_again_changes_its_address_except_in_format_one() {
-        for (version, expected) in [(Version::ONE, "typo"), (TWO, "right")] {
+        for (version, expected) in [(FormatVersion::ONE, "typo"), (TWO, "right")] {
             let mut members = Members::founded(1);
             members.add(version, HostId(2), address("typo"));
             let id = members.add(version, HostId(2), address("right"));

@@ -7,7 +7,7 @@ pub(crate) mod prefix;
 pub(crate) mod requests;
 pub(crate) mod sessions;
 
-use super::formats::Version;
+use super::formats::FormatVersion;
 use crate::types::codec::{Put, Take};
 use members::Members;
 use requests::Requests;
@@ -18,7 +18,7 @@ use sessions::Sessions;
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct State {
     /// The active format version. It is the first byte of the encoded state.
-    pub(crate) version: Version,
+    pub(crate) version: FormatVersion,
     /// The active state machine version. Always 1 while `version` (the format version) is 1.
     pub(crate) machine_version: u32,
     /// How many commands were applied.
@@ -34,7 +34,7 @@ pub(crate) struct State {
 impl Default for State {
     fn default() -> Self {
         Self {
-            version: Version::ONE,
+            version: FormatVersion::ONE,
             machine_version: 1,
             commands: 0,
             time: 0,
@@ -52,24 +52,27 @@ impl State {
         out.put_u64(self.time);
         self.members.encode(self.version, out);
         self.sessions.encode(out);
-        if self.version >= Version::TWO {
+        if self.version >= FormatVersion::TWO {
             self.requests.encode(out);
             out.put_u32(self.machine_version);
         }
     }
 
     pub(crate) fn decode(from: &mut Take<'_>) -> Option<Self> {
-        let version = Version(from.u8()?.into());
-        if !(Version::ONE..=Version::LATEST_REPLICATED).contains(&version) {
+        let version = FormatVersion(from.u8()?.into());
+        if !(FormatVersion::ONE..=FormatVersion::LATEST).contains(&version) {
             return None;
         }
         let commands = from.u64()?;
         let time = from.u64()?;
         let members = Members::decode(version, from)?;
         let sessions = Sessions::decode(from)?;
-        let requests =
-            if version >= Version::TWO { Requests::decode(from)? } else { Requests::default() };
-        let machine_version = if version >= Version::TWO { from.u32()? } else { 1 };
+        let requests = if version >= FormatVersion::TWO {
+            Requests::decode(from)?
+        } else {
+            Requests::default()
+        };
+        let machine_version = if version >= FormatVersion::TWO { from.u32()? } else { 1 };
         Some(Self { version, machine_version, commands, time, members, sessions, requests })
     }
 }
@@ -82,7 +85,7 @@ mod tests {
 
     #[test]
     fn the_state_round_trips_and_corrupt_input_is_rejected() {
-        for version in [Version::ONE, Version::TWO] {
+        for version in [FormatVersion::ONE, FormatVersion::TWO] {
             let mut state = State { version, members: Members::founded(3), ..State::default() };
             state.members.register(MemberId(1), FolderId(5), Some("here".to_owned()));
             state.members.add(version, HostId(1), None);

@@ -8,7 +8,7 @@ use super::Running;
 use crate::engine::commands::proposals::Proposal;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
-use crate::engine::formats::Version;
+use crate::engine::formats::FormatVersion;
 use crate::engine::formats::command::{Command, CommandKind, Part};
 use crate::engine::formats::decision::Decision;
 use crate::engine::formats::entry::Contents;
@@ -135,7 +135,7 @@ impl Running {
 
     fn apply_decision(&mut self, decision: Decision, context: &mut Context) {
         for member in self.applied.on_decision(&decision) {
-            let notice = GroupFrame::Removed { member: Some(member.id) };
+            let notice = GroupFrame::Removed { member: member.id };
             self.send_frame(context, member.route(), notice);
         }
         match decision {
@@ -189,7 +189,7 @@ impl Running {
             self.on_timer_applied(context);
         }
         if proposal.kind == CommandKind::RemoveMember
-            && self.applied.state.version >= Version::TWO
+            && self.applied.state.version >= FormatVersion::TWO
             && let Ok(Ok(number)) = result.as_deref().map(<[u8; 8]>::try_from)
         {
             let until = Until::Removed(MemberId(u64::from_le_bytes(number)));

@@ -123,7 +123,7 @@ impl Running {
         });
     }
 
-    pub(super) fn ask_for_confirmation(&self, member: &Member, context: &mut Context) {
+    fn ask_for_confirmation(&self, member: &Member, context: &mut Context) {
         let query = GroupFrame::AppliedQuery { asked: context.now().as_nanos() as u64 };
         self.send_frame(context, self.route_of(member), query);
     }

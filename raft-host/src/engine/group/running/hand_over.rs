@@ -11,12 +11,10 @@ use raftcore::progress::State as ProgressState;
 use raftcore::{Index, Node, PeerStatus};
 
 use super::Running;
-use super::health::reports_health;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{MemberId, mix};
-use crate::engine::rules::replies::Confirmation;
 use crate::engine::rules::waits::Until;
 use crate::engine::state::members::Member;
 use crate::types::status::Health;
@@ -144,11 +142,9 @@ impl Running {
         self.reaches(voter, self.voters().count() / 2 + 1, context)
     }
 
-    /// Whether a voter reaches `count` voters, including itself. Hosts with a protocol version
-    /// below 3 do not report how many they reach, and are assumed to reach all.
+    /// Whether a voter reaches `count` voters, including itself.
     fn reaches(&self, voter: &Member, count: usize, context: &Context) -> bool {
         self.observe(voter, context).health_report.live_voters as usize >= count
-            || !reports_health(self.route_of(voter), context)
     }
 
     /// Plans the end of `term`, if this member still leads in it.
@@ -236,7 +232,7 @@ impl Running {
     }
 
     /// Starts a transfer if there is a successor that can take over now. Returns whether it has.
-    pub(super) fn hand_over(&mut self, reason: Reason, context: &mut Context) -> bool {
+    pub(super) fn hand_over(&mut self, reason: Reason, context: &Context) -> bool {
         // A new leader has no health reports yet. So it chooses a voter that seems to lag only
         // after they have had an election timeout to arrive.
         let timeout = context.election_timeout();
@@ -251,7 +247,7 @@ impl Running {
     }
 
     /// The voter that should lead instead of this member, if there is one, with its health.
-    fn successor(&self, reason: Reason, context: &mut Context) -> Option<(Health, MemberId)> {
+    fn successor(&self, reason: Reason, context: &Context) -> Option<(Health, MemberId)> {
         let timeout = context.election_timeout();
         let own = self.observe_self(context);
         let is_healthy = own.health(timeout) == Health::Healthy;
@@ -272,13 +268,10 @@ impl Running {
                 }
                 // Even a voter that is being removed will do. An unhealthy leader may be unable to
                 // complete or refuse the removal, and the group would stay stuck.
-                Reason::Unwell => {
-                    seen.is_better_than(&own, timeout)
-                        && self.has_applied(voter, Index::ZERO, context)
-                }
+                Reason::Unwell => seen.is_better_than(&own, timeout),
                 Reason::Balance(member) if member != voter.id => false,
                 Reason::Return if !self.may_return_to(voter, context) => false,
-                _ => is_fit && self.has_applied(voter, commit, context),
+                _ => is_fit && seen.health_report.applied >= commit,
             };
             // A failing task goes round the voters. Each group breaks other ties differently.
             let turn = (reason == Reason::Resigned).then(|| voter.id.0.wrapping_sub(self.own.0));
@@ -293,7 +286,6 @@ impl Running {
                 is_preferred && is_fit,
                 is_eligible && self.may_transfer_to(voter.id, context),
                 is_preferred,
-                reports_health(self.route_of(voter), context),
                 seen.health_report.applied,
                 mix(self.tag.group.0 ^ mix(voter.id.0)),
             );
@@ -310,19 +302,6 @@ impl Running {
         let can_vote = context.disk.folder.allocated_bytes() > 0;
         let may_store = |health: Health| health.can_store() || health == Health::Down && can_vote;
         self.is_majority(|voter| may_store(self.health_of(voter, context)))
-    }
-
-    /// Whether a voter has applied the entry at `index`. Hosts with a protocol version below 3 send
-    /// no health reports, so they are asked to confirm that they have, and that they keep up.
-    fn has_applied(&self, voter: &Member, index: Index, context: &mut Context) -> bool {
-        let route = self.route_of(voter);
-        if reports_health(route, context) {
-            return self.observe(voter, context).health_report.applied >= index;
-        }
-        self.ask_for_confirmation(voter, context);
-        let asked = context.now().saturating_sub(context.election_timeout());
-        let wanted = Confirmation { applied: index, asked };
-        self.confirmations.confirms(route, wanted, &context.peers.directory)
     }
 
     /// On the leader: the other healthy voters that can win, and whose removal is not pending.

@@ -7,7 +7,6 @@ use raftcore::{AppendResponse, Body, Heartbeat, Index};
 
 use super::Running;
 use crate::engine::context::{Context, TICKS_PER_ELECTION};
-use crate::engine::formats::Version;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::formats::health_report::{HealthReport, LeaderReport};
 use crate::engine::health::{Lag, Observation};
@@ -121,10 +120,8 @@ impl Running {
         let limit = context.election_timeout();
         match &mut self.health.lag {
             // Start measuring the lag, but leave the first verdict to the next tick. Right now,
-            // this member could wrongly look caught up. Below protocol version 3, a heartbeat's
-            // commit index is capped at the end of this member's log. For example, the leader has
-            // committed 100, but this log ends at 7, so the heartbeat says 7. Waiting a tick gives
-            // the real commit index time to arrive.
+            // this member could wrongly look caught up, because a heartbeat's commit index is
+            // capped at the end of this member's log. A tick gives the real one time to arrive.
             None => self.health.lag = Some(Lag::default()),
             // Restart the measurement of the apply lag. This process was paused, so unapplied
             // entries may have waited because of the pause rather than a slow state machine.
@@ -151,7 +148,7 @@ impl Running {
             let contact = leadership.contact_mut(member.id);
             let missed = contact.missed_heartbeats.saturating_add((!self.rest.is_resting()).into());
             contact.missed_heartbeats = missed;
-            if !reports_health(route, context) {
+            if context.peers.directory.link(route).is_none() {
                 let applied = self.match_index(member.id);
                 contact.health_report = HealthReport { applied, ..HealthReport::default() };
             }
@@ -214,7 +211,7 @@ impl Running {
     }
 
     fn tell_leader(&self, health_report: HealthReport, context: &mut Context) {
-        if let Some(leader) = self.leader().filter(|leader| reports_health(*leader, context)) {
+        if let Some(leader) = self.leader() {
             let frame = GroupFrame::HealthReport { member: self.own, health_report };
             self.send_frame(context, leader, frame);
         }
@@ -225,8 +222,7 @@ impl Running {
     pub(super) fn tell_commit(&self, heartbeat: &Heartbeat, route: Route, context: &mut Context) {
         let index = self.commit();
         let report = self.health.from_leader;
-        let has_news = heartbeat.commit < index || report != LeaderReport::default();
-        if has_news && reports_health(route, context) {
+        if heartbeat.commit < index || report != LeaderReport::default() {
             self.send_frame(context, route, GroupFrame::Committed { index: index.0, report });
         }
     }
@@ -382,8 +378,4 @@ impl Running {
         let voters = self.voters().filter(|member| counts(member));
         voters.count() > self.applied.configuration.voters().len() / 2
     }
-}
-
-pub(super) fn reports_health(route: Route, context: &Context) -> bool {
-    context.peers.directory.link(route).is_some_and(|link| link.version >= Version::THREE)
 }

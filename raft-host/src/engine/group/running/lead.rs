@@ -11,10 +11,10 @@ use super::hand_over::{HandOver, Reason};
 use super::health::Contact;
 use crate::engine::commands::clock;
 use crate::engine::context::Context;
-use crate::engine::formats::Version;
 use crate::engine::formats::command::{self, CommandKind, Origin, PartWriter};
 use crate::engine::formats::decision::Decision;
 use crate::engine::formats::frame::GroupFrame;
+use crate::engine::formats::{FormatVersion, Protocol};
 use crate::engine::ids::{FolderId, MemberId, Route};
 use crate::engine::membership::changes::{Facts, Situation, Step};
 use crate::engine::peers::{Peers, offset_of, tolerance};
@@ -119,7 +119,9 @@ impl Running {
         // table may be stale until then. A stale table may not record the data folder of an
         // existing voter. The leader would mistake that voter for a joining host.
         if self.members().iter().any(lacks_place) && self.leading_term() > 0 {
-            self.with_invitations(context, Invitations::tick);
+            self.with_invitations(context, |invitations, group, peers| {
+                invitations.tick(group, peers)
+            });
         }
     }
 
@@ -232,7 +234,7 @@ impl Running {
     fn facts_of(&self, member: &Member, status: &Status, context: &Context) -> Facts {
         let health = self.health_of(member, context);
         let Some(leadership) = self.leadership.as_ref().filter(|_| member.id != self.own) else {
-            let supports = Some((context.disk.id(), Version::LATEST));
+            let supports = Some((context.disk.id(), Protocol::LATEST));
             return Facts {
                 health,
                 has_last_step: true,
@@ -253,7 +255,7 @@ impl Running {
                 && health.is_running()
                 && member.id.progress_in(&status.progress).is_some_and(has_last_step),
             is_connected,
-            supports: link.map(|link| (link.folder, link.version)),
+            supports: link.map(|link| (link.folder, link.protocol)),
             invitee: leadership.invitations.offered_folder(member, route, &context.peers),
         }
     }
@@ -271,7 +273,7 @@ impl Running {
                 (bindings.is_empty() || self.append_bindings(&bindings, context))
                     && self
                         .node
-                        .propose(Decision::RaiseVersion(Version::LATEST_REPLICATED).encode())
+                        .propose(Decision::RaiseVersion(FormatVersion::LATEST).encode())
                         .is_ok()
             }
             Step::Decide(decision) => self.node.propose(decision.encode()).is_ok(),
@@ -319,7 +321,7 @@ impl Running {
             if voter == self.own {
                 return Some(own);
             }
-            context.peers.directory.connected(self.route_to(voter)?)?.clock_offset
+            Some(context.peers.directory.connected(self.route_to(voter)?)?.clock_offset)
         };
         let offsets = voters.iter().filter_map(|voter| offset((*voter).into())).collect();
         clock::agreed_offset(offsets, voters.len())

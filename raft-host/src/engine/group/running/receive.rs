@@ -6,7 +6,6 @@ use raftcore::{Body, Index, Message};
 use super::Running;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
-use crate::engine::formats::Version;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{Endpoint, GroupTag, MemberId};
 use crate::engine::peers::Sender;
@@ -33,11 +32,7 @@ impl Running {
             GroupFrame::Forward { term, part } => {
                 self.on_forward(sender.endpoint, term, part, context);
             }
-            // A leader on protocol version 1 has refused forwarded commands. Its refusal has no
-            // `origin`, which identifies the process that forwarded them. Ignore the refusal: it
-            // could refer to commands that this host forwarded before this host restarted.
-            GroupFrame::NotProposed { origin: None, .. } => {}
-            GroupFrame::NotProposed { first, reason, origin: Some(origin) } => {
+            GroupFrame::NotProposed { first, reason, origin } => {
                 self.calls.proposals.on_not_proposed(origin, first, reason, &mut context.out);
                 self.timers.propose_after = context.now() + context.tick();
             }
@@ -81,12 +76,7 @@ impl Running {
                 self.health.for_next_heartbeat = report;
             }
             GroupFrame::SlowLeader { count } => self.on_slow_leader(count, context),
-            GroupFrame::Removed { member: Some(member) } if member == self.own => {
-                return Err(Failure::Removed);
-            }
-            GroupFrame::Removed { member: None } if self.trusts_version_one(sender, context) => {
-                return Err(Failure::Removed);
-            }
+            GroupFrame::Removed { member } if member == self.own => return Err(Failure::Removed),
             _ => {}
         }
         Ok(())
@@ -98,20 +88,9 @@ impl Running {
         self.on_silence(silence, context);
     }
 
-    /// Whether to trust a notice that this member was removed, sent by a host that uses protocol
-    /// version 1. Such a notice does not name the removed member, so it is trusted only under two
-    /// conditions. The group must still use format version 1, and the member table must not assign
-    /// this member to another host.
-    fn trusts_version_one(&self, sender: Sender, context: &Context) -> bool {
-        let state = &self.applied.state;
-        let is_on_this_host =
-            state.members.get(self.own).is_none_or(|own| own.host == context.host());
-        sender.version < Version::TWO && state.version < Version::TWO && is_on_this_host
-    }
-
     fn tell_if_removed(&self, sender: Endpoint, member: MemberId, context: &mut Context) {
         if self.members().was_removed(member) && !self.can_rejoin(sender, context) {
-            self.send_frame(context, sender, GroupFrame::Removed { member: Some(member) });
+            self.send_frame(context, sender, GroupFrame::Removed { member });
         }
     }
 
@@ -154,16 +133,7 @@ impl Running {
             context.warn(tag.group, reason);
             return Ok(());
         }
-        let is_from_leader = message.body.is_from_leader();
-        if to != self.own {
-            // Protocol version 1 does not notify a host that it was removed and added again. The
-            // host infers this when the leader addresses it by a member number (Raft node id)
-            // higher than its current one.
-            let is_replaced =
-                is_from_leader && to > self.own && self.trusts_version_one(sender, context);
-            return if is_replaced { Err(Failure::Removed) } else { Ok(()) };
-        }
-        if self.is_muted(context) {
+        if to != self.own || self.is_muted(context) {
             return Ok(());
         }
         match message.body {

@@ -3,7 +3,7 @@
 use super::Running;
 use crate::engine::commands::proposals::Proposal;
 use crate::engine::context::Context;
-use crate::engine::formats::Version;
+use crate::engine::formats::FormatVersion;
 use crate::engine::formats::command::{CommandKind, register};
 
 impl Running {
@@ -21,7 +21,7 @@ impl Running {
     pub(super) fn register(&mut self, context: &Context) {
         let Some(own) = self.members().get(self.own) else { return };
         let address = &context.settings.address;
-        let has_metadata = self.applied.state.version < Version::TWO
+        let has_metadata = self.applied.state.version < FormatVersion::TWO
             || *own.metadata == *context.settings.options.metadata;
         let is_known =
             own.folder.is_some() && (address.is_none() || own.address == *address) && has_metadata;

@@ -7,7 +7,6 @@ use raftcore::Message;
 use super::Running;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
-use crate::engine::formats::Version;
 use crate::engine::formats::frame::{Frame, GroupFrame};
 use crate::engine::formats::records::{GroupRecords, MemberIdentity};
 use crate::engine::group::pending_member::{PendingMember, addressed_member};
@@ -21,8 +20,7 @@ impl Running {
     pub(super) fn can_rejoin(&self, endpoint: Endpoint, context: &Context) -> bool {
         let is_free = |member: &Member| member.may_be_replaced || member.route().leads_to(endpoint);
         let link = context.peers.directory.link(endpoint.into());
-        self.members().staying(endpoint.host).is_some_and(is_free)
-            && link.is_some_and(|link| link.version >= Version::THREE)
+        self.members().staying(endpoint.host).is_some_and(is_free) && link.is_some()
     }
 
     /// Accepts a leader's invitation to rejoin the group under a higher member number (Raft node

@@ -8,7 +8,7 @@ use raftcore::{Body, Index, Message};
 use super::Running;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
-use crate::engine::formats::Version;
+use crate::engine::formats::FormatVersion;
 use crate::engine::formats::command::CommandKind;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::formats::repairs::{Failed, Repairs};
@@ -19,7 +19,7 @@ use crate::engine::ids::{Endpoint, MemberId, Route};
 use crate::engine::machine::apply::Application;
 use crate::engine::machine::digest::Digested;
 use crate::engine::rules::inquiries::Facts;
-use crate::engine::rules::skips::{Agreement, Skips};
+use crate::engine::rules::skips::Skips;
 
 impl Running {
     pub(crate) fn inquiry_facts(&self) -> Facts<'_> {
@@ -28,7 +28,8 @@ impl Running {
             others: self.others().map(|(route, _)| route).collect(),
             is_caught_up: self.health.keeps_up(),
             machine_version: state.machine_version,
-            has_old_release: state.version < Version::TWO && self.is_staying_in_version_one(),
+            stays_in_version_one: state.version < FormatVersion::TWO
+                && self.is_staying_in_version_one(),
             has_proposed_verify: self.calls.proposals.has(CommandKind::Verify),
             waits_for_machine: self.leader().is_some() && self.backlog.is_late,
             digests: &self.digests,
@@ -132,19 +133,12 @@ impl Running {
         route: Route,
         context: &mut Context,
     ) -> bool {
-        match self.skips.agreement(member, route, &context.peers.directory) {
-            Agreement::Agreed => return true,
-            Agreement::Unknown => {
-                let question = GroupFrame::Skips { history: self.history(), is_answer: false };
-                self.send_frame(context, route, question);
-            }
-            Agreement::OldRelease => {
-                let reason =
-                    "runs a release that cannot skip commands, so it is excluded: upgrade it";
-                self.warn(context, format!("host {} {reason}", route.host));
-            }
+        let is_agreed = self.skips.is_agreed_with(member);
+        if !is_agreed {
+            let question = GroupFrame::Skips { history: self.history(), is_answer: false };
+            self.send_frame(context, route, question);
         }
-        false
+        is_agreed
     }
 
     /// Checks that every other voter has the same list of skipped commands (commands that an

@@ -4,7 +4,7 @@ use raftcore::Term;
 
 use super::Running;
 use crate::engine::context::Context;
-use crate::engine::formats::Version;
+use crate::engine::formats::FormatVersion;
 use crate::engine::ids::HostId;
 use crate::engine::state::members::Member;
 use crate::types::event::Event;
@@ -112,7 +112,7 @@ impl Running {
         self.list_members(context);
         self.stagger_snapshots();
         self.on_demand.end_pause();
-        self.calls.proposals.has_version_two = self.applied.state.version >= Version::TWO;
+        self.calls.proposals.has_version_two = self.applied.state.version >= FormatVersion::TWO;
         let members = &self.applied.state.members;
         self.routes.newer.retain(|(id, _)| members.get(*id).is_none() && !members.was_removed(*id));
         self.reported.are_members_outdated = true;

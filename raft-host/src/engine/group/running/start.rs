@@ -11,7 +11,7 @@ use crate::engine::commands::Calls;
 use crate::engine::context::{Context, TICKS_PER_ELECTION};
 use crate::engine::failure::Failure;
 use crate::engine::formats::command::Origin;
-use crate::engine::formats::founding::Answer;
+use crate::engine::formats::founding::View;
 use crate::engine::formats::frame::Frame;
 use crate::engine::formats::records::{Founders, GroupRecords, MemberIdentity};
 use crate::engine::formats::recovery::Continued;
@@ -195,15 +195,8 @@ impl Running {
         Ok(())
     }
 
-    pub(crate) fn answer_founding_query(&self, asker: Endpoint) -> Answer {
-        let member_identity = MemberIdentity { member: self.own, identity: self.tag.identity };
-        started_answer(
-            self.tag.group,
-            member_identity,
-            asker,
-            self.members(),
-            &self.routes.founders,
-        )
+    pub(crate) fn answer_founding_query(&self, asker: Endpoint) -> View {
+        started_answer(self.tag.identity, asker, self.members(), &self.routes.founders)
     }
 
     /// Remembers the addresses of this group's initial members, for use until the replicated member
@@ -234,10 +227,10 @@ impl Running {
         for &(host, folder) in &self.routes.founders.0 {
             let Some(founder) = folder.map(|folder| Endpoint { host, folder }) else { continue };
             if founder != context.endpoint() {
-                let answer = self.answer_founding_query(founder);
+                let view = self.answer_founding_query(founder);
                 context.send_after_sync(
                     founder,
-                    Frame::FoundingAnswer { group: self.tag.group, answer },
+                    Frame::FoundingAnswer { group: self.tag.group, view },
                 );
             }
         }
