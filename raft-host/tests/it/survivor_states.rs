@@ -543,8 +543,8 @@ fn recovery_accepts_the_old_database_of_a_host_that_was_removed_and_added_again(
 }
 
 #[test]
-fn recovery_uses_an_ordinary_command_entry_to_cancel_adding_a_member() {
-    const COMMANDS: u8 = 1;
+fn recovery_cancels_the_adding_of_a_member_with_a_decision() {
+    const RECOVER: [u8; 2] = [2, 6];
     let mut engines = Engines::founded(3);
     engines.write(1, "a");
     engines.add_member(1, 7);
@@ -553,7 +553,7 @@ fn recovery_uses_an_ordinary_command_entry_to_cancel_adding_a_member() {
     let storage = engines.survivor(1).unwrap().group(1).unwrap();
     let last = storage.last_index().unwrap();
     let entries = storage.entries(last, last.next(), u64::MAX).unwrap();
-    assert_eq!(entries.last().unwrap().data[0], COMMANDS);
+    assert_eq!(entries.last().unwrap().data[..2], RECOVER);
     drop(storage);
     engines.assert_works_alone(1, "a");
 }

@@ -2,7 +2,7 @@
 //!
 //! A leader makes some decisions from information that only it has, such as which members are
 //! alive. It writes each decision to the log, so that all members update their member tables
-//! identically. Decision entries need format version 2.
+//! identically. A leader writes decisions only from format version 2 on.
 
 use super::FormatVersion;
 use crate::engine::ids::{Endpoint, FolderId, HostId, MemberId};
@@ -42,8 +42,7 @@ pub(crate) enum Decision {
     /// its host, but the member turned out not to have lost its data folder.
     Keep(MemberId),
     /// Makes the given member the group's only member, and a voter. A quorum recovery writes this
-    /// entry as a last resort, because earlier releases cannot decode it. The recovery first tries
-    /// to get the same result with ordinary removal requests.
+    /// entry, in any format version.
     Recover(MemberId, Endpoint),
 }
 

@@ -255,21 +255,8 @@ fn correct_table(
     let listed = stored.as_ref().and_then(|stored| Some(stored.table().get(id)?.host));
     let host = survey.host.map(HostId).or(listed).unwrap_or(HostId(id.0));
     let at = Endpoint { host, folder: FolderId(survey.folder) };
-    let stored = stored.and_then(|mut stored| {
-        changes.iter().all(|entry| stored.apply(entry).is_some()).then_some(stored)
+    let is_correct = stored.is_some_and(|mut stored| {
+        changes.iter().all(|entry| stored.apply(entry).is_some()) && stored.has_only(id, at)
     });
-    if let Some(mut stored) = stored {
-        if stored.has_only(id, at) {
-            return None;
-        }
-        // An older release cannot decode `Decision::Recover`, and the application may run such a
-        // release. So first try ordinary removal requests on `stored`, a copy of the state in
-        // memory. Use them if the survivor is then the only member. Otherwise use
-        // `Decision::Recover`.
-        let removals = Entry { data: stored.removals(id).into(), ..Entry::default() };
-        if stored.apply(&removals).is_some() && stored.has_only(id, at) {
-            return Some(removals.data.to_vec());
-        }
-    }
-    Some(LoggedDecision::Recover(id, at).encode())
+    (!is_correct).then(|| LoggedDecision::Recover(id, at).encode())
 }

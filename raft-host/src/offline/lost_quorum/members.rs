@@ -4,7 +4,7 @@ use raftcore::{Entry, Index, Storage};
 use raftcore_log::GroupStorage;
 
 use crate::engine::failure::Failure;
-use crate::engine::formats::command::{self, Command, CommandKind, Origin, Part, PartWriter};
+use crate::engine::formats::command::{Command, Part};
 use crate::engine::formats::entry::Contents;
 use crate::engine::ids::{Endpoint, MemberId};
 use crate::engine::read_snapshot_header;
@@ -59,17 +59,6 @@ impl StoredMembers {
             }
         }
         Some(())
-    }
-
-    /// Builds the data of an entry that removes every member other than `id`. Members that are
-    /// already leaving need no removal, and are skipped. Every raftcore release can apply this
-    /// entry.
-    pub(super) fn removals(&self, id: MemberId) -> Vec<u8> {
-        let mut part = PartWriter::after(command::begin_entry(0, 0), Origin(0), 1);
-        for other in self.table().iter().filter(|it| it.id != id && it.leaving.is_none()) {
-            part.push(CommandKind::RemoveMember, &other.host.0.to_le_bytes());
-        }
-        part.finish()
     }
 
     /// Whether member `id` is the group's only member, not counting members that are leaving. It
