@@ -63,19 +63,31 @@ pub(crate) fn check_members(
     if members.is_empty() {
         return Err("name at least one host".to_owned());
     }
+    members.keys().try_for_each(|host| check_host_id(*host)).map_err(|error| error.reason)?;
+    match wrong_addresses(members, own, is_network_allowed).next() {
+        Some((host, text, cause)) => Err(format!("the address {text:?} of host {host}: {cause}")),
+        None => Ok(()),
+    }
+}
+
+/// The members whose address is wrong, each with that address and the cause.
+fn wrong_addresses(
+    members: &BTreeMap<u64, String>,
+    own: u64,
+    is_network_allowed: bool,
+) -> impl Iterator<Item = (u64, &str, String)> {
     let mut seen: Vec<(u64, Address<'_>)> = Vec::new();
-    for (&host, text) in members {
-        check_host_id(host).map_err(|error| error.reason)?;
+    members.iter().filter_map(move |(&host, text)| {
         let parsed =
             if host == own { Address::parse(text) } else { parse_peer(text, is_network_allowed) };
-        let about = |cause| format!("the address {text:?} of host {host}: {cause}");
-        let address = parsed.map_err(about)?;
-        if let Some((other, _)) = seen.iter().find(|(_, other)| other.is_same(&address)) {
-            return Err(about(format!("host {other} has the same address")));
-        }
+        let address = match parsed {
+            Ok(address) => address,
+            Err(cause) => return Some((host, text.as_str(), cause)),
+        };
+        let other = seen.iter().find(|(_, other)| other.is_same(&address)).map(|(other, _)| *other);
         seen.push((host, address));
-    }
-    Ok(())
+        Some((host, text, format!("host {} has the same address: give each host its own", other?)))
+    })
 }
 
 fn in_members(host: u64, text: &str, cause: &str) -> String {
@@ -160,26 +172,9 @@ fn certified_address(
 }
 
 fn address_defects(options: &Options) -> Vec<String> {
-    let mut defects = Vec::new();
-    let mut seen: Vec<(u64, Address<'_>)> = Vec::new();
-    for (&host, text) in &options.members {
-        let parsed = if host == options.id {
-            Address::parse(text)
-        } else {
-            parse_peer(text, options.is_network_allowed())
-        };
-        match parsed {
-            Ok(address) => {
-                if let Some((other, _)) = seen.iter().find(|(_, other)| other.is_same(&address)) {
-                    let cause =
-                        format!("host {other} has the same address: give each host its own");
-                    defects.push(in_members(host, text, &cause));
-                }
-                seen.push((host, address));
-            }
-            Err(cause) => defects.push(in_members(host, text, &cause)),
-        }
-    }
+    let wrong = wrong_addresses(&options.members, options.id, options.is_network_allowed());
+    let mut defects: Vec<_> =
+        wrong.map(|(host, text, cause)| in_members(host, text, &cause)).collect();
     // An empty `address` option is valid. Each group then keeps the address that it has stored for
     // this host.
     if let Some(text) = options.address.as_ref().filter(|text| !text.is_empty())
