@@ -10,8 +10,8 @@ use crate::engine::state::prefix::STUB_START;
 use crate::engine::state::{State, prefix};
 use crate::types::codec::{Put, Take};
 
-/// Precedes the state in a mark whose folder may have a stub. It is no format version, so releases
-/// up to 0.1.8 refuse the mark. They would send the stub to other members.
+/// Precedes the state in a mark whose folder may have a stub. No format version is zero, so a
+/// reader can tell the flag from the start of the state.
 const STUB_FLAG: u8 = 0;
 
 pub(crate) fn encode(state: &State, is_stub: bool) -> Vec<u8> {
@@ -51,13 +51,10 @@ pub(crate) struct Mark {
 }
 
 impl Mark {
-    /// `log_bytes` is the log's growth since the last snapshot began. Only releases up to 0.1.8
-    /// read it.
     pub(crate) fn encode(
         owner: Owner,
         position: Position,
         state: &State,
-        log_bytes: u64,
         group: GroupId,
         may_have_stub: bool,
     ) -> Vec<u8> {
@@ -67,7 +64,8 @@ impl Mark {
         }
         mark.extend(may_have_stub.then_some(STUB_FLAG));
         state.encode(&mut mark);
-        mark.put_u64(log_bytes);
+        // An unused number, which 0.1.9 expects before the group.
+        mark.put_u64(0);
         mark.put_u64(group.0);
         mark
     }
@@ -79,7 +77,7 @@ impl Mark {
         let may_have_stub = from.0.first() == Some(&STUB_FLAG);
         from.0 = &from.0[may_have_stub.into()..];
         let state = State::decode(&mut from)?;
-        let _log_bytes = from.u64();
+        let _unused = from.u64();
         let group = from.u64().map(GroupId);
         Some(Self { owner, position, state, group, may_have_stub })
     }

@@ -67,10 +67,6 @@ impl Schedule {
         self.last
     }
 
-    pub(crate) const fn log_bytes(&self) -> u64 {
-        self.bytes
-    }
-
     /// The expected size of the next snapshot.
     pub(crate) const fn expected_bytes(&self) -> u64 {
         self.last_bytes + self.bytes

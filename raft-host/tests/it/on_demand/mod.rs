@@ -78,8 +78,8 @@ fn await_state(engines: &mut Engines, host: u64) {
     assert!(engines.commands(host) == engines.commands(1));
 }
 
-/// Whether releases up to 0.1.8 refuse the mark: they expect a format version after four numbers.
-fn is_refused_by_old_releases(engines: &Engines, host: u64) -> bool {
+/// Whether the mark says that the folder may have a stub. The flag follows four numbers.
+fn has_stub_flag(engines: &Engines, host: u64) -> bool {
     engines.controls[&host].mark()[32] == 0
 }
 
@@ -308,7 +308,7 @@ fn old_releases_refuse_the_mark_until_a_whole_snapshot_is_stored_without_the_opt
     };
     snapshot(&mut engines, 2).unwrap();
     close(&mut engines);
-    assert!(is_refused_by_old_releases(&engines, 2), "the option is on");
+    assert!(has_stub_flag(&engines, 2), "the option is on");
     engines.start(2);
     overwrite(&mut engines, STATE + 2 * SNAPSHOT_BYTES);
     close(&mut engines);
@@ -316,11 +316,11 @@ fn old_releases_refuse_the_mark_until_a_whole_snapshot_is_stored_without_the_opt
     engines.options.snapshots_on_demand = false;
     engines.start(2);
     close(&mut engines);
-    assert!(is_refused_by_old_releases(&engines, 2), "the stub is still stored");
+    assert!(has_stub_flag(&engines, 2), "the stub is still stored");
     engines.start(2);
     snapshot(&mut engines, 2).unwrap();
     close(&mut engines);
-    assert!(!is_refused_by_old_releases(&engines, 2));
+    assert!(!has_stub_flag(&engines, 2));
 }
 
 #[test]
