@@ -232,7 +232,7 @@ impl<S: Storage> Core<S> {
         let context = [FOUNDER_CONTEXT, &founder.get().to_le_bytes()].concat().into();
         self.send(to, Body::Heartbeat(Heartbeat { commit: Index::ZERO, context }));
         // Also emit a warning, because the heartbeat may have no effect. The heartbeat can be lost,
-        // and members on earlier releases ignore the initial member's id that it carries.
+        // and etcd's raft ignores the initial member's id that it carries.
         self.emit(|| Event::LogLacksFounders { to });
     }
 

@@ -3,8 +3,8 @@
 //! A truncated copy of the data folder would look like a valid, shorter log. To detect such a copy,
 //! the identity file records the name and length of the last log file. Both are recorded only once
 //! they are durable, and a file in use never shrinks. An intact log therefore never ends before the
-//! recorded position. That position can be outdated after a crash, or after running a release that
-//! does not update it. The only effect is that fewer truncations are detected.
+//! recorded position. That position can be outdated after a crash. The only effect is that fewer
+//! truncations are detected.
 
 use std::io;
 use std::sync::Arc;

@@ -93,8 +93,8 @@ pub struct Options {
     pub snapshot_bytes_per_second: u64,
     /// Whether the state of a durable state machine is written as a snapshot only for a member that
     /// needs one, for a backup, and for [`snapshot`](crate::Group::snapshot). The log is then
-    /// compacted after `persist` alone, so **the folder cannot rebuild a lost database**. Releases
-    /// up to 0.1.8 refuse a database that was used with this option. Default off.
+    /// compacted after `persist` alone, so **the folder cannot rebuild a lost database**.
+    /// Default off.
     pub snapshots_on_demand: bool,
     /// The memory limit for the pending calls of each group. Further calls are not accepted.
     /// Default 64 MiB.

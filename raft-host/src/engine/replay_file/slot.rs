@@ -120,8 +120,7 @@ fn unseal(slot: &[u8; SLOT_BYTES]) -> Option<Take<'_>> {
 /// Reads the replay file, and returns the commands of each group that are suspected of crashing the
 /// host. Returns `None` if there is no replay file. `start` is the number of times that the host
 /// had been started when it crashed. If the file records another number, returns an empty list.
-/// Such a file is stale: an older raftcore release may have run since it was written, and applied
-/// the commands.
+/// Such a file is stale: the host has run since it was written, and may have applied the commands.
 pub(crate) fn read_suspects(folder: &Path, start: u64) -> Option<Vec<(u64, Suspect)>> {
     let file = std::fs::File::open(folder.join(REPLAY_FILE)).ok()?;
     let mut bytes = Vec::new();

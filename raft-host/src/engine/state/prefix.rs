@@ -9,7 +9,7 @@ use super::State;
 use crate::types::codec::{Put, Take};
 
 /// Precedes the header in a stub. A whole snapshot begins with the header's length, which is never
-/// zero, so releases up to 0.1.8 take a stub for an unknown format.
+/// zero.
 pub(crate) const STUB_START: [u8; 4] = [0; 4];
 
 /// Whether a snapshot is a *stub*: it has only the header, and the application's state is in the

@@ -19,8 +19,7 @@ pub struct RecoveryStep {
     /// What the recovery does with the group in this folder.
     pub action: RecoveryAction,
     /// The host with the newest log among the intact survivors. `None` if the recovery skips the
-    /// group, or if that host's data folder was written by an early release that did not store the
-    /// host id.
+    /// group, or if that host's data folder does not store the host id.
     pub newest_host: Option<u64>,
     /// The last entry in the log of `newest_host`. If the group is recovered, later entries are
     /// lost.

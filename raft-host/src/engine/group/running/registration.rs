@@ -8,8 +8,8 @@ use crate::engine::formats::command::{CommandKind, register};
 
 impl Running {
     /// A host normally registers on a tick. With `single_thread`, the first command arrives before
-    /// the first tick, so the host registers at once. Applications written for raftcore 0.1.1
-    /// expect the status to show the address after their first command.
+    /// the first tick, so the host registers at once. The status then shows its address after
+    /// that command, as it does without the option.
     pub(super) fn register_before_first_tick(&mut self, context: &Context) {
         if context.settings.options.single_thread && !self.timers.is_registered {
             self.register(context);
