@@ -2,6 +2,7 @@ import asyncio
 import functools
 import threading
 import time
+import types
 
 import pytest
 
@@ -410,3 +411,25 @@ def test_a_callback_that_is_a_generator_is_refused(name):
     options[name] = lazy
     with pytest.raises(TypeError, match=f"'{name}' contains `yield`"):
         raft_threading.Node(raft.Config(id=1), **options).start().close()
+
+
+def test_a_generator_is_found_in_a_partial_or_a_callable_object():
+    class Lazy:
+        def __call__(self, entry):
+            yield
+
+    for apply in (Lazy(), functools.partial(Lazy()), functools.partial(Lazy.__call__, None)):
+        with pytest.raises(TypeError, match="contains `yield`"):
+            aio.Node(raft.Config(id=1), storage=raft.MemoryStorage(voters=[1]), apply=apply)
+
+
+def test_a_generator_that_is_marked_as_a_coroutine_is_awaited():
+    @types.coroutine
+    def apply(entry):
+        yield
+        return 7
+
+    storage = raft.MemoryStorage(voters=[1])
+    with raft_threading.Node(raft.Config(id=1), storage=storage, apply=apply) as node:
+        node.wait_for_leader()
+        assert node.propose(b"x").result(60) == 7
