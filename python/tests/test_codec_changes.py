@@ -49,9 +49,8 @@ def read_by(reader, value):
     return MsgspecCodec(reader).decode(MsgspecCodec(type(value)).encode(value))
 
 
-def read_as_release_0_1_2(reader, value):
-    """Encode `value`, and decode it as raftcore 0.1.2 would. That release ignores everything after
-    the third item of an encoded value, and rejects unknown fields."""
+def read_as_stored_by_0_1_2(reader, value):
+    """Decode `value` from the two items that raftcore 0.1.2 has stored."""
     name, fields, *_ = MsgspecCodec(type(value)).encode(value)
     if name != reader.__name__:
         raise TypeError(name)
@@ -75,11 +74,11 @@ NEW_FIELDS = {
 def test_old_class_reads_a_new_value_only_if_the_added_field_has_its_default(style):
     old, new = job(style), job(style, **NEW_FIELDS)
     assert read_by(old, new(name="a")) == old(name="a")
-    assert read_by(new, old(name="a")) == read_as_release_0_1_2(new, old(name="a")) == new(name="a")
+    assert read_by(new, old(name="a")) == read_as_stored_by_0_1_2(new, old(name="a")) == new(name="a")
     with pytest.raises(TypeError, match="no field `retries`"):
         read_by(old, new(name="a", retries=4))
     with pytest.raises((TypeError, ValueError), match=r"priority|\[\.\.\.\]"):
-        read_as_release_0_1_2(old, new(name="a"))
+        read_as_stored_by_0_1_2(old, new(name="a"))
 
 
 def test_an_old_class_reads_values_with_new_fields_in_nested_classes_or_tuples():
@@ -120,7 +119,7 @@ def test_encoding_includes_default_values_that_an_old_release_could_get_wrong():
 
 
 @pytest.mark.parametrize("style", STYLES)
-@pytest.mark.parametrize("read", [read_by, read_as_release_0_1_2])
+@pytest.mark.parametrize("read", [read_by, read_as_stored_by_0_1_2])
 @pytest.mark.parametrize(
     "factory", [uuid4, time.time, itertools.count().__next__, partial(datetime.now, UTC)]
 )
@@ -188,7 +187,7 @@ def test_a_stored_value_that_now_fails_validation_is_still_read_and_saved(kind, 
     with pytest.raises(TypeError, match="too late"):
         codec._encode_checked(value, True)
     with pytest.raises(TypeError, match="later release"):
-        read_as_release_0_1_2(plan, value)
+        read_as_stored_by_0_1_2(plan, value)
 
 
 def test_an_expired_date_stored_by_an_old_release_still_decodes():

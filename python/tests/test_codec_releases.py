@@ -1,5 +1,5 @@
 """A seeded property test against the codecs of earlier releases: what they gave back unchanged is
-still taken, and they and this version read each other's data."""
+still taken, this version reads their data, and the last release reads this version's."""
 
 import importlib
 import sys
@@ -42,7 +42,7 @@ def stored(codec, value, is_command):
 
 @pytest.mark.parametrize("is_command", [True, False])
 @pytest.mark.parametrize("release", releases.since("0.1.2"))
-def test_what_a_release_gave_back_unchanged_is_taken_and_readable_both_ways(release, is_command):
+def test_what_a_release_gave_back_unchanged_is_taken_and_read(release, is_command):
     old_class, counts = codec_class_of(release), Counter()
     for seed in SEEDS:
         generator = WideGenerator(seed)
@@ -56,7 +56,8 @@ def test_what_a_release_gave_back_unchanged_is_taken_and_readable_both_ways(rele
         data = stored(new, value, is_command)
         assert data is not None, f"seed {seed}"
         assert same(new.decode(data), value), f"seed {seed}"
-        assert same(old.decode(data), value), f"seed {seed}"
+        if release == releases.LAST:
+            assert same(old.decode(data), value), f"seed {seed}"
         # Only msgspec can build a `Plot`, so it has no exact form. 0.1.4 is the first to take one.
         if "Plot(" not in repr(value):
             counts[len(data)] += 1

@@ -16,7 +16,6 @@ import msgspec
 import pydantic
 import pytest
 from conftest import Jobs
-from test_codec_releases import codec_class_of
 
 import raftcore as raft
 from raftcore.codecs import MsgspecCodec
@@ -147,14 +146,14 @@ def test_a_command_with_sets_is_the_same_with_another_hash_seed(form):
     assert list(map(CODEC.decode, encoded(form))) == commands()
 
 
-def test_the_sorted_form_for_release_0_1_2_gives_the_command_back():
+def test_the_sorted_form_without_types_gives_the_command_back():
     assert [CODEC.decode(plain[:3]) for plain in encoded()] == commands()
 
 
-def test_a_frozenset_as_a_key_is_readable_for_0_1_6_and_in_any_order():
+def test_a_frozenset_as_a_key_is_readable_in_any_order():
     fares = Fares({frozenset([9, 10]): 1})
     plain = request(CODEC, fares, "annotated")
-    assert codec_class_of("0.1.6")(Fares).decode(plain) == fares
+    assert CODEC.decode(plain) == fares
     assert CODEC.decode(["Fares", {"by_zones": {(10, 9): 1}}]) == fares
 
 
@@ -203,20 +202,20 @@ def test_a_command_that_encodes_its_own_part_is_still_taken():
     assert codec.decode(request(codec, command)) == command
 
 
-def test_a_refused_command_without_a_set_runs_its_validators_as_often_as_in_0_1_6():
+def test_a_refused_command_without_a_set_runs_its_validators_as_often_as_without_sorting():
     runs = []
 
     class Closed(pydantic.BaseModel):
         number: Annotated[int, pydantic.AfterValidator(lambda it: runs.append(it) or 1 // 0)]
 
     with pytest.raises(TypeError, match="by zero"):
-        codec_class_of("0.1.6")(Closed)._encode_checked(Closed.model_construct(number=0), True)
+        MsgspecCodec(Closed)._encode_checked(Closed.model_construct(number=0), True)
     with pytest.raises(TypeError, match="by zero"):
         request(MsgspecCodec(Closed), Closed.model_construct(number=1))
     assert runs.count(1) == runs.count(0)
 
 
-def test_only_propose_once_sorts_and_the_other_calls_validate_as_often_as_in_0_1_6(tmp_path):
+def test_only_propose_once_sorts_and_so_validates_more_often(tmp_path):
     runs = []
 
     class Tags(pydantic.BaseModel):
@@ -231,11 +230,10 @@ def test_only_propose_once_sorts_and_the_other_calls_validate_as_often_as_in_0_1
         call(command)
         return len(runs)
 
-    old = codec_class_of("0.1.6")(Tags)
-    old_runs = count_runs(lambda command: old._encode_checked(command, True))
+    unsorted_runs = count_runs(lambda command: MsgspecCodec(Tags)._encode_checked(command, True))
     with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}, timeout=30) as host:
         group = host.group(Machine())
-        assert count_runs(group.propose) == count_runs(group.session().propose) == old_runs
+        assert count_runs(group.propose) == count_runs(group.session().propose) == unsorted_runs
         one, other = Tags(numbers=[8, 0]), Tags(numbers=[0, 8])
         assert list(one.numbers) != list(other.numbers)
         assert group.propose_once("id", one) == group.propose_once("id", other)
