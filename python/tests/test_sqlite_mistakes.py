@@ -1,5 +1,7 @@
 """Tests what `raftcore.sqlite` does about a program's mistake that counts as a bad value."""
 
+import sqlite3
+
 import pytest
 from conftest import free_addresses
 from processes import wait_until
@@ -172,3 +174,10 @@ def test_after_a_commit_those_rows_return_if_the_file_is_rebuilt(tmp_path):
         path.unlink()
     with started(tmp_path / "bad") as group:
         assert query(group, "SELECT note FROM t") == [("tea",)]
+
+
+def test_an_exception_with_the_words_of_a_refusal_keeps_its_text(machine):
+    text = "the tables raft_mark and raft_migrations belong to raftcore"
+    with pytest.raises(sqlite3.Error) as caught:
+        machine._raftcore_apply(f"raise sqlite3.Error({text!r})", raft.At(1, 0))
+    assert str(caught.value) == text
