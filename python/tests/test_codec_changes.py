@@ -74,7 +74,9 @@ NEW_FIELDS = {
 def test_old_class_reads_a_new_value_only_if_the_added_field_has_its_default(style):
     old, new = job(style), job(style, **NEW_FIELDS)
     assert read_by(old, new(name="a")) == old(name="a")
-    assert read_by(new, old(name="a")) == read_as_stored_by_0_1_2(new, old(name="a")) == new(name="a")
+    assert (
+        read_by(new, old(name="a")) == read_as_stored_by_0_1_2(new, old(name="a")) == new(name="a")
+    )
     with pytest.raises(TypeError, match="no field `retries`"):
         read_by(old, new(name="a", retries=4))
     with pytest.raises((TypeError, ValueError), match=r"priority|\[\.\.\.\]"):
