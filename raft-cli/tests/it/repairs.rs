@@ -257,3 +257,14 @@ fn a_recovery_says_that_it_makes_a_learner_a_voter() {
     site.expect(5, "recover continue 3").says("was a learner, and becomes a voter");
     site.expect(0, "recover continue 3 --yes").says("was a learner, and becomes a voter");
 }
+
+#[test]
+fn a_recovery_with_the_report_of_another_cluster_offers_to_choose_groups() {
+    let [mut site, mut other] = [Site::started(1), Site::started(1)];
+    site.stop(1);
+    other.stop(1);
+    fs::write(site.folder.join("report"), other.expect(0, "recover inspect 1").bytes).unwrap();
+    let refused = site.expect(1, "recover continue 1 report --yes");
+    refused.says("different histories of group 1");
+    refused.says("Or choose other groups with --group");
+}
