@@ -58,6 +58,17 @@ def test_a_replicated_call_on_any_member_changes_all_members(tmp_path):
         host.close()
 
 
+def test_a_method_may_be_annotated_with_a_name_that_only_type_checkers_import(tmp_path):
+    class Echo(raft.ReplicatedObject):
+        @raft.replicated
+        def echo(self, words: Sequence[str]):  # noqa: F821
+            return words
+
+    with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}) as host:
+        host.group(echo := Echo())
+        assert echo.echo(["a"]) == ["a"]
+
+
 def test_a_call_with_wrong_arguments_is_refused_before_it_is_replicated(tmp_path):
     ledger = Ledger()
     with pytest.raises(raft.UsageError, match="in no group yet"):

@@ -4,6 +4,7 @@ from _thread import get_ident
 from collections.abc import Callable
 from functools import update_wrapper
 lazy import inspect
+lazy from annotationlib import Format
 lazy from typing import Any, Self
 
 from .._errors import UsageError
@@ -45,7 +46,8 @@ class _Replicated:
         """Check a method call's arguments before proposing it. Invalid arguments would raise in
         `apply`, which would stop all members."""
         if self._signature is None:
-            self._signature = inspect.signature(self.method)
+            # The annotations may name what the program imports only for type checkers.
+            self._signature = inspect.signature(self.method, annotation_format=Format.FORWARDREF)
         self._signature.bind(instance, *arguments, **named)
 
 
