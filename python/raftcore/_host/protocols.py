@@ -7,6 +7,8 @@ from typing import Any, BinaryIO, Protocol
 
 from .native import At
 
+__all__ = ["_Applies", "_Group", "_Machine", "_Readable", "_Writable"]
+
 
 class _Applies[Command, Result](Protocol):
     """A state machine with these types of commands and results."""
