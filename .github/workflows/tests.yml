@@ -19,7 +19,7 @@ concurrency:
 
 jobs:
   tests:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04 # it has clang 22
     timeout-minutes: 120
     strategy:
       fail-fast: false

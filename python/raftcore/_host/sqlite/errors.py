@@ -59,7 +59,7 @@ def tag_if_bad_value(error: BaseException, statement: str | None) -> None:
     is_program = has_deeper_frame or str(error).startswith(_CALLBACK_TEXTS + _EXTENSION_TEXTS)
     if is_program or is_fault_of_machine(error):
         return
-    # Python 3.14 refuses a sequence for named placeholders, but members with an older one bind it.
+    # A stored log can have such a command that was applied: Python before 3.14 bound the sequence.
     if isinstance(error, sqlite3.ProgrammingError) and "is a named parameter" in str(error):
         return
     if code(error) in _FAILED_ON_VALUE:
