@@ -7,13 +7,8 @@ use rcgen::{
     Issuer, KeyPair, KeyUsagePurpose, PublicKeyData,
 };
 use time::{Duration, OffsetDateTime};
-use yasna::models::{GeneralizedTime, TaggedDerValue, UTCTime};
-use yasna::{ASN1Result, Tag};
-
-/// The DER-encoded object identifier of the extension `subjectAltName`.
-const ALTERNATIVE_NAMES: &[u8] = &[0x55, 0x1d, 0x11];
-const DNS_NAME: u64 = 2;
-const IP_ADDRESS: u64 = 7;
+use x509_parser::extensions::GeneralName;
+use x509_parser::parse_x509_certificate;
 
 #[derive(Clone)]
 pub(super) struct Certificate {
@@ -36,26 +31,17 @@ impl Certificate {
     }
 
     fn parse(pem: &pem::Pem) -> Option<Self> {
-        let fields = parts(parts(&parts_of(pem.contents())?.pop()?)?.first()?)?;
-        let [_version, _serial, _algorithm, issuer, validity, subject, key, rest @ ..] =
-            &fields[..]
-        else {
-            return None;
-        };
-        let end = parts(validity)?.pop()?;
-        let expires = match UTCTime::parse(end.value()) {
-            Some(time) if end.tag() == yasna::tags::TAG_UTCTIME => *time.datetime(),
-            _ => *GeneralizedTime::parse(end.value())?.datetime(),
-        };
-        let extensions = rest.iter().find(|field| field.tag() == Tag::context(3));
+        let (_, fields) = parse_x509_certificate(pem.contents()).ok()?;
+        let extension = fields.subject_alternative_name().unwrap_or_default();
+        let names = extension.iter().flat_map(|it| &it.value.general_names);
         let config = pem::EncodeConfig::new().set_line_ending(pem::LineEnding::LF);
         Some(Self {
             pem: pem::encode_config(pem, config),
-            issuer: issuer.value().to_vec(),
-            subject: subject.value().to_vec(),
-            expires: expires.unix_timestamp(),
-            names: extensions.and_then(alternative_names).unwrap_or_default(),
-            public_key: key.value().to_vec(),
+            issuer: fields.issuer().as_raw().to_vec(),
+            subject: fields.subject().as_raw().to_vec(),
+            expires: fields.validity().not_after.timestamp(),
+            names: names.filter_map(dns_name_or_address).collect(),
+            public_key: fields.public_key().raw.to_vec(),
         })
     }
 
@@ -67,38 +53,20 @@ impl Certificate {
     }
 
     pub(super) fn has_key(&self, key: &KeyPair) -> bool {
-        let info = parts_of(&key.subject_public_key_info()).and_then(|mut all| all.pop());
-        info.is_some_and(|info| info.value() == self.public_key)
+        key.subject_public_key_info() == self.public_key
     }
 }
 
-fn parts(value: &TaggedDerValue) -> Option<Vec<TaggedDerValue>> {
-    parts_of(value.value())
-}
-
-/// Parses a sequence of DER values.
-fn parts_of(bytes: &[u8]) -> Option<Vec<TaggedDerValue>> {
-    let sequence = TaggedDerValue::from_tag_and_bytes(yasna::tags::TAG_SEQUENCE, bytes.to_vec());
-    let encoded = yasna::construct_der(|writer| writer.write_tagged_der(&sequence));
-    let all: ASN1Result<_> =
-        yasna::parse_der(&encoded, |reader| reader.collect_sequence_of(|it| it.read_tagged_der()));
-    all.ok()
-}
-
-fn alternative_names(extensions: &TaggedDerValue) -> Option<Vec<String>> {
-    let mut extensions = parts(&parts(extensions)?.pop()?)?.into_iter().filter_map(|it| parts(&it));
-    let is_wanted = |id: &TaggedDerValue| id.value() == ALTERNATIVE_NAMES;
-    let contents = extensions.find(|fields| fields.first().is_some_and(is_wanted))?.pop()?;
-    let name = |name: &TaggedDerValue| match (name.tag().tag_number, name.value()) {
-        (DNS_NAME, text) => String::from_utf8(text.to_vec()).ok(),
-        (IP_ADDRESS, bytes) => {
+fn dns_name_or_address(name: &GeneralName<'_>) -> Option<String> {
+    match *name {
+        GeneralName::DNSName(name) => Some(name.to_owned()),
+        GeneralName::IPAddress(bytes) => {
             let short = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
             let address = short.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from));
             address.ok().map(|address| address.to_string())
         }
         _ => None,
-    };
-    Some(parts(&parts(&contents)?.pop()?)?.iter().filter_map(name).collect())
+    }
 }
 
 pub(super) fn authority(key: &KeyPair, days: u16) -> Result<String, rcgen::Error> {

@@ -60,12 +60,17 @@ impl Site {
     }
 }
 
+/// Encodes text as Windows PowerShell does.
+fn utf16(text: &str) -> Vec<u8> {
+    format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect()
+}
+
 #[test]
 fn pem_files_reformatted_by_editors_and_shells_are_accepted() {
     let forms: [fn(&str) -> Vec<u8>; 5] = [
         |text| format!("\u{feff}{text}").into(),
         |text| text.lines().flat_map(|line| ["  \t", line, " \r\n"]).collect::<String>().into(),
-        |text| format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        utf16,
         |text| format!("0 is how this note begins\n{text}").into(),
         |text| format!("-----BEGIN OTHER-----\nAAAA\n-----END OTHER-----{text}").into(),
     ];
@@ -76,6 +81,48 @@ fn pem_files_reformatted_by_editors_and_shells_are_accepted() {
         }
         let _host = site.open().unwrap();
         assert!(site.shows(&site.issued.0));
+    }
+}
+
+#[test]
+fn joined_pem_files_lose_no_certificate() {
+    let joins: [fn(&str, &str) -> Vec<u8>; 4] = [
+        |first, second| format!("{}{second}", first.trim_end()).into(),
+        |first, second| format!("{first}\u{feff}{second}").into(),
+        |first, second| format!("\u{feff}{}\u{feff}{second}", first.trim_end()).into(),
+        |first, second| [utf16(first), utf16(second)].concat(),
+    ];
+    for join in joins {
+        let site = Site::new();
+        let own = site.authority.certificate.pem();
+        let other = Authority::new(&site.cluster.folder.join("b")).certificate.pem();
+        for bundle in [join(&own, &other), join(&other, &own)] {
+            fs::write(&site.tls.authority, bundle).unwrap();
+            let _host = site.open().unwrap();
+            assert!(site.shows(&site.issued.0));
+        }
+    }
+}
+
+#[test]
+fn a_joined_file_is_refused_if_a_part_of_it_cannot_be_read() {
+    let site = Site::new();
+    let own = site.authority.certificate.pem();
+    let other = Authority::new(&site.cluster.folder.join("b")).certificate;
+    let (text, der) = (other.pem(), &other.der()[..]);
+    for (parts, cause) in [
+        ([own.as_bytes(), &utf16(&text)], "save each part as PEM in UTF-8"),
+        ([&utf16(&own), text.as_bytes()], "save each part as PEM in UTF-8"),
+        ([own.as_bytes(), der], "save each part as PEM in UTF-8"),
+        ([der, own.as_bytes()], "save each part as PEM in UTF-8"),
+        ([site.authority.certificate.der(), der], "nor a single one in DER form"),
+        ([own.as_bytes(), &text.as_bytes()[..200]], "no END line"),
+        ([own.as_bytes(), &text.as_bytes()[1..]], "no BEGIN line"),
+        ([&text.as_bytes()[..200], own.as_bytes()], "damaged"),
+        ([own.as_bytes(), format!("# {text}").as_bytes()], "commented out"),
+    ] {
+        fs::write(&site.tls.authority, parts.concat()).unwrap();
+        site.refuses(&site.tls.authority, cause);
     }
 }
 

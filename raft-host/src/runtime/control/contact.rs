@@ -77,10 +77,9 @@ fn remove_socket(Contact { socket, .. }: &Contact) {
 }
 
 fn secret() -> io::Result<String> {
-    #[allow(deprecated, reason = "TLS uses this provider")]
-    let source = rustls::crypto::ring::default_provider().secure_random;
     let mut bytes = [0; 16];
-    source.fill(&mut bytes).map_err(|_| io::Error::other("the system has no random numbers"))?;
+    getrandom::fill(&mut bytes)
+        .map_err(|error| io::Error::other(format!("the system has no random numbers: {error}")))?;
     Ok(format!("{:032x}", u128::from_le_bytes(bytes)))
 }
 

@@ -181,7 +181,7 @@ fn certified_key(
         let cause = "the private key is damaged or of an unsupported kind: use ECDSA with the \
                      named curve P-256 or P-384 and the uncompressed public key in the file, \
                      Ed25519, or RSA (not RSA-PSS) with 2048, 3072 or 4096 bits and the exponent \
-                     65537";
+                     65537; convert a PKCS #12 archive with `openssl pkcs12 -nodes`";
         in_file(&files.key, cause)
     })?;
     let key = CertifiedKey::new(chain, key);

@@ -2,6 +2,7 @@
 
 use rustls::pki_types::UnixTime;
 use rustls::{AlertDescription, CertificateError, Error};
+use time::UtcDateTime;
 
 /// Describes what is wrong with a certificate. The returned text completes a sentence that begins
 /// with "the certificate".
@@ -87,26 +88,9 @@ pub(in crate::runtime) fn refusal(error: &Error) -> Option<String> {
 
 /// Formats a time as `2031-05-17 09:30 UTC`.
 fn date(time: UnixTime) -> String {
-    let mut days = time.as_secs() / 86_400;
-    let minutes = time.as_secs() % 86_400 / 60;
-    let mut year = 1970u64;
-    let mut month = 1;
-    loop {
-        let is_leap = year.is_multiple_of(if year.is_multiple_of(100) { 400 } else { 4 });
-        let in_month = match month {
-            2 => 28 + u64::from(is_leap),
-            4 | 6 | 9 | 11 => 30,
-            _ => 31,
-        };
-        if days < in_month {
-            let day = days + 1;
-            let hour = minutes / 60;
-            let minute = minutes % 60;
-            return format!("{year}-{month:02}-{day:02} {hour:02}:{minute:02} UTC");
-        }
-        days -= in_month;
-        (year, month) = if month == 12 { (year + 1, 1) } else { (year, month + 1) };
-    }
+    let time = UtcDateTime::from_unix_timestamp(time.as_secs().cast_signed());
+    let time = time.unwrap_or(UtcDateTime::MAX);
+    format!("{} {:02}:{:02} UTC", time.date(), time.hour(), time.minute())
 }
 
 #[cfg(test)]

@@ -1,103 +1,91 @@
-//! Parses certificates and keys, tolerating the variations that tools and editors produce.
-//!
-//! The PEM parser of rustls needs each BEGIN and END marker at the start of a line, and skips
-//! unknown sections. This module normalises the text for that parser. If a file does not contain
-//! the expected certificate or key, the error says what the file does contain.
+//! Reads certificates and keys from files in PEM or DER form. No error quotes a file's contents,
+//! which may be a key.
 
-use rustls::pki_types::pem::{self, PemObject};
+use encoding_rs::UTF_8;
+use pem::Pem;
+use rustls::pki_types::pem::{PemObject, SectionKind};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 const BEGIN: &str = "-----BEGIN ";
-/// The first byte of every certificate and key in DER form.
-const DER_SEQUENCE: u8 = 0x30;
+const END: &str = "-----END ";
 
 /// Parses all certificates in a file. Fails if there are none.
 pub(super) fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
-    refuse_pkcs12(bytes)?;
-    let Some(text) = clean_text(bytes) else { return Ok(vec![bytes.to_vec().into()]) };
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
-    match found {
-        Ok(found) if found.is_empty() => {
-            Err(explain(&pem::Error::NoItemsFound, "certificate", &text))
-        }
-        found => found.map_err(|error| explain(&error, "certificate", &text)),
+    let der = CertificateDer::from(bytes);
+    if webpki::anchor_from_trusted_cert(&der).is_ok() {
+        return Ok(vec![der.into_owned()]);
     }
+    items(bytes, "certificate")
 }
 
 /// Whether the file has a PEM section with a certificate revocation list (RFC 7468, section 6).
 pub(super) fn has_revocation_list(bytes: &[u8]) -> bool {
-    clean_text(bytes).is_some_and(|text| text.contains("-----BEGIN X509 CRL-----"))
+    sections(bytes).is_ok_and(|all| all.iter().any(|section| section.tag() == "X509 CRL"))
 }
 
 /// The first private key in a file.
 pub(super) fn key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
-    refuse_pkcs12(bytes)?;
-    let Some(text) = clean_text(bytes) else {
-        return PrivateKeyDer::try_from(bytes.to_vec()).map_err(|_| {
-            "the file is neither PEM nor a plain private key in DER form; it may be encrypted: \
-             convert it with `openssl pkey`"
-                .to_owned()
-        });
+    if let Ok(der) = PrivateKeyDer::try_from(bytes) {
+        return Ok(der.clone_key());
+    }
+    let (text, ..) = UTF_8.decode(bytes);
+    if text.contains("BEGIN ENCRYPTED PRIVATE KEY") || text.contains("Proc-Type: 4,ENCRYPTED") {
+        return Err("the private key is encrypted, and a host cannot ask for a passphrase: \
+                    decrypt it with `openssl pkey`, and protect the file by its permissions"
+            .to_owned());
+    }
+    Ok(items(bytes, "private key")?.swap_remove(0))
+}
+
+/// Returns the PEM sections of one kind, which `wanted` names. Fails if there are none.
+fn items<T: PemObject>(bytes: &[u8], wanted: &str) -> Result<Vec<T>, String> {
+    let sections = sections(bytes)?;
+    let item = |section: &Pem| {
+        let kind = SectionKind::try_from(section.tag().as_bytes()).ok()?;
+        T::from_pem(kind, section.contents().to_vec())
     };
-    PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|error| {
-        if text.contains("BEGIN ENCRYPTED PRIVATE KEY") || text.contains("Proc-Type: 4,ENCRYPTED") {
-            return "the private key is encrypted, and a host cannot ask for a passphrase: decrypt \
-                    it with `openssl pkey`, and protect the file by its permissions"
-                .to_owned();
+    let found: Vec<T> = sections.iter().filter_map(item).collect();
+    if !found.is_empty() {
+        return Ok(found);
+    }
+    Err(match sections.first() {
+        Some(other) => format!(
+            "the file has no {wanted}, but a PEM section \"{:.40}\": give the right file, or \
+             convert this one with openssl",
+            other.tag()
+        ),
+        None if bytes.trim_ascii().is_empty() => {
+            format!("the file is empty: put the {wanted} into it, in PEM or DER form")
         }
-        explain(&error, "private key", &text)
+        None => format!(
+            "the file has no {wanted} in PEM form, nor a single one in DER form: if it is a PKCS \
+             #12 archive (.p12, .pfx), convert it with `openssl pkcs12 -nodes`; if it is an \
+             encrypted key, with `openssl pkey`; if it is damaged, copy it again"
+        ),
     })
 }
 
-/// Fails if the file is a PKCS #12 archive. Such an archive is a DER sequence that begins with the
-/// version number 3 and a nested sequence (RFC 7292).
-fn refuse_pkcs12(bytes: &[u8]) -> Result<(), String> {
-    let [DER_SEQUENCE, length, rest @ ..] = bytes else { return Ok(()) };
-    // Skip the rest of the DER length field. If the field's first byte, `length`, is above 0x80, it
-    // is followed by `length - 0x80` more length bytes.
-    let contents = rest.get(usize::from(length.saturating_sub(0x80))..).unwrap_or_default();
-    if contents.starts_with(&[2, 1, 3, DER_SEQUENCE]) {
-        return Err("the file is a PKCS #12 archive (.p12, .pfx): convert it to PEM with \
-                    `openssl pkcs12 -nodes`"
-            .to_owned());
+/// Parses all PEM sections of a file. Fails rather than leave one out.
+fn sections(bytes: &[u8]) -> Result<Vec<Pem>, &'static str> {
+    let (text, ..) = UTF_8.decode(bytes);
+    // The parser knows no comments, so it would trust a CA that the user has commented out.
+    if text.lines().any(|line| line.trim_start().starts_with('#') && line.contains(BEGIN)) {
+        return Err("a PEM section is commented out with #: delete the section, or the # signs");
     }
-    Ok(())
-}
-
-/// The text without byte order marks and indentation. `None` if the file is in DER form.
-fn clean_text(bytes: &[u8]) -> Option<String> {
-    // Keep only non-zero ASCII bytes, since PEM is ASCII. This also decodes the UTF-16 files that
-    // PowerShell writes, in which every other byte is zero.
-    let ascii = bytes.iter().filter(|byte| (1..0x80).contains(*byte));
-    let text: String = ascii.map(|&byte| char::from(byte)).collect();
-    if bytes.first() == Some(&DER_SEQUENCE) && !text.contains(BEGIN) {
-        return None;
+    let sections = pem::parse_many(text.as_bytes()).map_err(|_| {
+        "a PEM section is damaged: copy the file again, with only Base64 and no blank lines \
+         between BEGIN and END"
+    })?;
+    // The parser skips all that is not a whole section, so count the markers. Without its zero
+    // bytes, a marker is the same in every encoding.
+    let ascii = String::from_utf8_lossy(bytes).replace('\0', "");
+    let begins = ascii.matches(BEGIN).count();
+    if begins != ascii.matches(END).count() {
+        return Err("a PEM section has no END line or no BEGIN line: copy the whole file again");
     }
-    // Split an END and a BEGIN marker that share a line. This happens when `cat` joins two PEM
-    // files and the first has no final newline.
-    let text = text.replace("----------BEGIN ", "-----\n-----BEGIN ");
-    let lines = text.split(['\n', '\r']).map(str::trim).filter(|line| !line.is_empty());
-    Some(lines.flat_map(|line| [line, "\n"]).collect())
-}
-
-/// Explains a PEM error. The message never quotes the file, which may hold a key.
-fn explain(error: &pem::Error, wanted: &str, text: &str) -> String {
-    let label = text.lines().find_map(|line| line.strip_prefix(BEGIN)?.strip_suffix("-----"));
-    let label = label.filter(|label| label.len() < 40);
-    match (error, label) {
-        (pem::Error::NoItemsFound, _) if text.is_empty() => {
-            format!("the file is empty: put the {wanted} into it, in PEM or DER form")
-        }
-        (pem::Error::NoItemsFound, Some(label)) => format!(
-            "the file has no {wanted}, but a PEM section \"{label}\": give the right file, or \
-             convert this one with openssl"
-        ),
-        (pem::Error::NoItemsFound, None) => format!(
-            "the file has no {wanted} in PEM or DER form: PEM has a line that begins with {BEGIN:?}"
-        ),
-        (pem::Error::MissingSectionEnd { .. }, _) => {
-            "a PEM section has no END line: copy the whole file again, with its line breaks".into()
-        }
-        _ => "a PEM section is damaged: copy the file again, with its line breaks".to_owned(),
+    if begins != sections.len() || (begins > 0 && text.trim_end_matches('\0').contains('\0')) {
+        return Err("all or part of the file is neither UTF-8 nor UTF-16 with a byte order mark: \
+                    save each part as PEM in UTF-8, and then join the parts");
     }
+    Ok(sections)
 }
