@@ -279,8 +279,8 @@ fn build(folder: &Path, options: &[&str]) -> PathBuf {
     build.args(["build", "--quiet", "--package", "raftcore-ffi"]).args(options);
     build.arg("--target-dir").arg(folder.parent().unwrap());
     build.env("CARGO_BUILD_BUILD_DIR", profile_folder().parent().unwrap());
-    // Cargo sets these environment variables when it runs a test. Remove them, because the build
-    // script of the `ring` crate reruns when they change.
+    // Cargo sets these environment variables when it runs a test. Remove them, because a
+    // dependency's build script may rerun when they change.
     let of_this_test = ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"];
     for (name, _) in std::env::vars_os() {
         if of_this_test.iter().any(|start| name.to_string_lossy().starts_with(start)) {

@@ -1,4 +1,4 @@
-//! Keeps a forked child from holding on to the parent's files and sockets.
+//! Keeps a forked child from holding on to the parent's files, sockets and locks.
 //!
 //! A file lock or a port stays in use while any process has its descriptor open, including a forked
 //! child. `O_CLOEXEC` does not help if the child never calls `exec`, and no portable flag closes a
@@ -51,6 +51,14 @@ impl<T> DerefMut for CloseOnFork<T> {
     }
 }
 
+/// Runs `work` while no thread forks, because a child would inherit the locks that `work` holds.
+/// This takes effect once the process has made a [`CloseOnFork`]. Calls must not be nested.
+pub fn without_fork<T>(work: impl FnOnce() -> T) -> T {
+    #[cfg(unix)]
+    let _guard = unix::delay_forks();
+    work()
+}
+
 #[cfg(unix)]
 mod unix {
     use std::cell::Cell;
@@ -66,9 +74,11 @@ mod unix {
     const CHILD_TIMEOUT_MS: i32 = 1000;
 
     static DESCRIPTORS: Mutex<Vec<RawFd>> = Mutex::new(Vec::new());
+    static FORKING: Mutex<()> = Mutex::new(());
 
     /// The state that the forking thread holds across the fork, in both parent and child.
     struct Fork {
+        forking: MutexGuard<'static, ()>,
         descriptors: MutexGuard<'static, Vec<RawFd>>,
         /// The pipe on which the parent waits. The child closes the write end once it has released
         /// the inherited descriptors.
@@ -83,6 +93,10 @@ mod unix {
 
     fn descriptors() -> MutexGuard<'static, Vec<RawFd>> {
         DESCRIPTORS.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn delay_forks() -> MutexGuard<'static, ()> {
+        FORKING.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     #[derive(Debug)]
@@ -117,9 +131,10 @@ mod unix {
     }
 
     extern "C" fn before_fork() {
+        let forking = delay_forks();
         let descriptors = descriptors();
         let pipe = if descriptors.is_empty() { None } else { io::pipe().ok() };
-        FORK.set(Some(ManuallyDrop::new(Fork { descriptors, pipe })));
+        FORK.set(Some(ManuallyDrop::new(Fork { forking, descriptors, pipe })));
     }
 
     /// Runs in the parent after a `fork`, and waits until the child has released the inherited
@@ -127,7 +142,8 @@ mod unix {
     /// closed it or crashed.
     extern "C" fn in_parent() {
         let Some(fork) = FORK.take() else { return };
-        let Fork { descriptors, pipe } = ManuallyDrop::into_inner(fork);
+        let Fork { forking, descriptors, pipe } = ManuallyDrop::into_inner(fork);
+        drop(forking);
         let Some((reader, writer)) = pipe else { return };
         // Close the pipe's write end while `DESCRIPTORS` is still locked, so that a concurrent fork
         // cannot inherit the write end.
@@ -141,7 +157,8 @@ mod unix {
 
     extern "C" fn in_child() {
         let Some(fork) = FORK.take() else { return };
-        let Fork { mut descriptors, pipe } = ManuallyDrop::into_inner(fork);
+        let Fork { forking, mut descriptors, pipe } = ManuallyDrop::into_inner(fork);
+        drop(forking);
         if let Some((reader, _writer)) = pipe {
             for &descriptor in descriptors.iter() {
                 // SAFETY: every descriptor in `DESCRIPTORS` is open. `dup2` replaces it without

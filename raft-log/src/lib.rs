@@ -92,7 +92,7 @@ pub use crate::disk::{Disk, DiskFile};
 pub use crate::error::{Error, ErrorKind};
 pub use crate::folder::{Folder, LogLine, Metrics, Options};
 #[doc(hidden)]
-pub use crate::fork::CloseOnFork;
+pub use crate::fork::{CloseOnFork, without_fork};
 #[doc(hidden)]
 pub use crate::inspect::inspect_disk;
 pub use crate::inspect::{GroupReport, Report, inspect};

@@ -6,6 +6,7 @@
 
 use std::fmt::Write;
 
+use aws_lc_rs::digest::{Context, SHA256};
 use pyo3::exceptions::PyOSError;
 use pyo3::prelude::*;
 use pyo3::types::{
@@ -13,7 +14,6 @@ use pyo3::types::{
 };
 use pyo3::{PyTypeInfo, ffi};
 use raftcore_host::binding;
-use ring::digest::{Context, SHA256};
 
 /// A container's text with more code points than this is replaced by its hash.
 const LONGEST_TEXT: usize = 100;

@@ -4,7 +4,7 @@ use std::io::{self, IoSlice, Read, Write};
 
 use bytes::{Buf, BytesMut};
 use mio::net::TcpStream;
-use raftcore_log::CloseOnFork;
+use raftcore_log::{CloseOnFork, without_fork};
 use rustls::Connection;
 
 /// Why a connection has ended.
@@ -57,7 +57,13 @@ impl Stream {
                 Err(_) if tls.is_handshaking() => return Err(Broken::ClosedInHandshake),
                 Err(broken) => return Err(broken),
             }
-            let processed = tls.process_new_packets();
+            // A handshake draws random numbers, for which AWS-LC takes locks. A forked child that
+            // inherited one of them would hang in `exit`, or in its own first handshake.
+            let processed = if tls.is_handshaking() {
+                without_fork(|| tls.process_new_packets())
+            } else {
+                tls.process_new_packets()
+            };
             // Send the pending TLS records. If processing failed, they include an alert that tells
             // the peer why. Ignore a write error, because reading from the socket will then fail as
             // well.

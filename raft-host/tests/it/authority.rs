@@ -74,9 +74,8 @@ impl Authority {
     }
 }
 
-#[allow(deprecated, reason = "the tests use the same crypto provider as the host")]
 pub(crate) fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
+    Arc::new(rustls::crypto::aws_lc_rs::default_provider())
 }
 
 /// A TLS session with a host at 127.0.0.1.

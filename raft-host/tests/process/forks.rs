@@ -1,7 +1,7 @@
 //! Tests that a forked child process keeps none of the host's resources open, and never blocks on
 //! the host.
 
-use std::io::{self, PipeWriter, Read};
+use std::io::{self, PipeWriter, Read, Write};
 use std::net::TcpStream;
 use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixStream;
@@ -9,6 +9,7 @@ use std::os::unix::net::UnixStream;
 use raftcore_host::control::Contact;
 use raftcore_host::{ErrorKind, Host};
 
+use crate::authority::{Authority, client};
 use crate::in_own_process;
 use crate::support::{Cluster, TIMEOUT, wait_for};
 
@@ -145,5 +146,33 @@ fn a_forked_worker_does_not_wait_for_the_calls_of_its_parent() {
             i32::from((number, kinds) != (0, [Some(ErrorKind::Misuse); 2]))
         });
         assert_eq!(exit_status(worker), 0);
+    });
+}
+
+#[test]
+fn a_child_that_is_forked_during_tls_handshakes_can_exit() {
+    in_own_process(|| {
+        let cluster = Cluster::new(&[1]);
+        let authority = Authority::new(&cluster.folder);
+        let mut options = cluster.options(1);
+        options.tls = Some(authority.sign(1, "127.0.0.1"));
+        let host = Host::open(cluster.path(1), &options).unwrap();
+        // Send the same first message each time, so that only the host draws random numbers.
+        let mut hello = Vec::new();
+        client(&authority.client_config("127.0.0.1")).write_tls(&mut hello).unwrap();
+        let address = host.address();
+        std::thread::scope(|scope| {
+            let handshakes = scope.spawn(|| {
+                for _ in 0..1000 {
+                    let mut socket = TcpStream::connect(address).unwrap();
+                    socket.write_all(&hello).unwrap();
+                    let _ = socket.read(&mut [0]);
+                }
+            });
+            while !handshakes.is_finished() {
+                // SAFETY: the exit handlers are the subject of this test.
+                assert_eq!(exit_status(fork(|| unsafe { libc::exit(0) })), 0);
+            }
+        });
     });
 }

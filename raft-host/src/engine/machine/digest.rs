@@ -4,8 +4,7 @@ use std::cell::RefCell;
 use std::io::{self, Write};
 use std::sync::Weak;
 
-use rustls::crypto::hash::Context;
-use rustls::crypto::ring::cipher_suite::TLS13_AES_128_GCM_SHA256;
+use aws_lc_rs::digest::{Context, SHA256};
 
 use crate::engine::failure::{Failure, guarded};
 use crate::types::codec::Take;
@@ -36,7 +35,7 @@ pub(crate) struct Digested {
 }
 
 /// Fails once the order is abandoned, so that a close or a restore need not wait for the rest.
-struct Hasher<'a>(Box<dyn Context>, &'a Weak<()>);
+struct Hasher<'a>(Context, &'a Weak<()>);
 
 impl Write for Hasher<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
@@ -73,8 +72,7 @@ pub(crate) fn of(
     write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
 ) -> Box<Digested> {
     let hash = || -> io::Result<u128> {
-        let suite = TLS13_AES_128_GCM_SHA256.tls13().ok_or(io::ErrorKind::Unsupported)?;
-        let mut hasher = Hasher(suite.common.hash_provider.start(), &order.interest);
+        let mut hasher = Hasher(Context::new(&SHA256), &order.interest);
         write(&mut hasher)?;
         Ok(Take(hasher.0.finish().as_ref()).u128().unwrap_or_default())
     };

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use rustls::crypto::ring::cipher_suite::TLS13_AES_128_GCM_SHA256;
+use aws_lc_rs::digest::SHA256;
 
 use super::sessions::{Outcome, put_outcome, take_outcome};
 use crate::engine::formats::command::RequestHeader;
@@ -45,8 +45,7 @@ pub(crate) enum Seen {
 /// The first half of the command's SHA-256. Clients choose the commands, so the hash must be
 /// collision-resistant.
 pub(crate) fn digest(command: &[u8]) -> u128 {
-    let hash = TLS13_AES_128_GCM_SHA256.tls13().map(|it| it.common.hash_provider.hash(command));
-    hash.and_then(|hash| Take(hash.as_ref()).u128()).unwrap_or_default()
+    Take(aws_lc_rs::digest::digest(&SHA256, command).as_ref()).u128().unwrap_or_default()
 }
 
 fn bytes_of(id: &[u8], request: &Request) -> u64 {

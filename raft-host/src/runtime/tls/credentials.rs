@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor};
-use rustls::crypto::{CryptoProvider, ring};
+use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVerifier};
@@ -85,11 +85,7 @@ pub(super) struct Credentials {
 
 impl Credentials {
     pub(super) fn new(files: &Tls, contents: Contents) -> Result<Self, String> {
-        #[allow(
-            deprecated,
-            reason = "the newer crypto provider has several times the code size of `ring`"
-        )]
-        let provider = Arc::new(ring::default_provider());
+        let provider = Arc::new(aws_lc_rs::default_provider());
         let in_authority = |cause: String| in_file(&files.authority, &cause);
         let authority = pem::certificates(&contents.authority).map_err(in_authority)?;
         let roots = roots(&authority).map_err(in_authority)?;

@@ -38,9 +38,9 @@ pub(super) fn certificate(error: &Error) -> String {
         }
         Cause::UnsupportedSignatureAlgorithmContext { .. }
         | Cause::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
-            "is signed with an unsupported algorithm, such as SHA-1, P-521, ECDSA with SHA-512, or \
-             RSA-PSS whose salt is not as long as the hash: sign it with SHA-256 and a key of \
-             P-256, P-384 or RSA, and for RSA with the padding of PKCS #1 v1.5"
+            "is signed with an unsupported algorithm, such as SHA-1, or RSA-PSS whose salt is not \
+             as long as the hash: sign it with SHA-256 and a key of P-256, P-384 or RSA, and for \
+             RSA with the padding of PKCS #1 v1.5"
                 .to_owned()
         }
         Cause::BadEncoding => {

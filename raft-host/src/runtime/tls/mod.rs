@@ -10,6 +10,7 @@ mod pem;
 
 use std::sync::Arc;
 
+use raftcore_log::without_fork;
 use rustls::client::verify_server_name;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::ParsedCertificate;
@@ -111,7 +112,9 @@ impl Identity {
     /// Creates the TLS session for a connection to the host at this address.
     pub(super) fn client(&self, address: &str) -> Result<Connection, String> {
         let config = Arc::clone(&self.credentials.client);
-        let connection = ClientConnection::new(config, name_in(address)?);
+        let name = name_in(address)?;
+        // This call begins the handshake: see `Stream::read`.
+        let connection = without_fork(|| ClientConnection::new(config, name));
         connection.map(Connection::Client).map_err(|error| error.to_string())
     }
 
