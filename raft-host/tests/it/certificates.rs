@@ -67,10 +67,11 @@ fn utf16(text: &str) -> Vec<u8> {
 
 #[test]
 fn pem_files_reformatted_by_editors_and_shells_are_accepted() {
-    let forms: [fn(&str) -> Vec<u8>; 5] = [
+    let forms: [fn(&str) -> Vec<u8>; 6] = [
         |text| format!("\u{feff}{text}").into(),
         |text| text.lines().flat_map(|line| ["  \t", line, " \r\n"]).collect::<String>().into(),
         utf16,
+        |text| text.replace('\n', "\n\n").into(),
         |text| format!("0 is how this note begins\n{text}").into(),
         |text| format!("-----BEGIN OTHER-----\nAAAA\n-----END OTHER-----{text}").into(),
     ];
@@ -120,6 +121,8 @@ fn a_joined_file_is_refused_if_a_part_of_it_cannot_be_read() {
         ([own.as_bytes(), &text.as_bytes()[1..]], "no BEGIN line"),
         ([&text.as_bytes()[..200], own.as_bytes()], "damaged"),
         ([own.as_bytes(), format!("# {text}").as_bytes()], "commented out"),
+        ([own.as_bytes(), format!("\u{feff}// {text}").as_bytes()], "commented out"),
+        ([own.as_bytes(), format!("REVOKED {text}").as_bytes()], "commented out"),
     ] {
         fs::write(&site.tls.authority, parts.concat()).unwrap();
         site.refuses(&site.tls.authority, cause);

@@ -68,14 +68,19 @@ fn items<T: PemObject>(bytes: &[u8], wanted: &str) -> Result<Vec<T>, String> {
 /// Parses all PEM sections of a file. Fails rather than leave one out.
 fn sections(bytes: &[u8]) -> Result<Vec<Pem>, &'static str> {
     let (text, ..) = UTF_8.decode(bytes);
-    // The parser knows no comments, so it would trust a CA that the user has commented out.
-    if text.lines().any(|line| line.trim_start().starts_with('#') && line.contains(BEGIN)) {
-        return Err("a PEM section is commented out with #: delete the section, or the # signs");
+    // The parser takes a blank line for the end of a section's headers.
+    let lines: Vec<_> = text.split(['\n', '\r']).filter(|line| !line.trim().is_empty()).collect();
+    // It also finds a marker anywhere, so it would trust a CA that the user has commented out.
+    let mut before_markers = lines.iter().filter_map(|line| Some(line.split_once(BEGIN)?.0));
+    let is_comment =
+        |text: &str| !text.contains(END) && text.contains(|c: char| c.is_ascii_graphic());
+    if before_markers.any(is_comment) {
+        return Err("a PEM section is commented out, or other text precedes its BEGIN marker: \
+                    delete the section, or that text");
     }
-    let sections = pem::parse_many(text.as_bytes()).map_err(|_| {
-        "a PEM section is damaged: copy the file again, with only Base64 and no blank lines \
-         between BEGIN and END"
-    })?;
+    let sections = pem::parse_many(lines.join("\n")).map_err(
+        |_| "a PEM section is damaged: copy the file again, with only Base64 between BEGIN and END",
+    )?;
     // The parser skips all that is not a whole section, so count the markers. Without its zero
     // bytes, a marker is the same in every encoding.
     let ascii = String::from_utf8_lossy(bytes).replace('\0', "");
