@@ -7,8 +7,8 @@
 
 /// How the messages that recommend a call begin, without the words that hold an id or an address.
 /// raft-host/src/engine and raft-host/src/api/members.rs write them.
-const BEGINNINGS: [&str; 13] = [
-    "no leader: ",
+const BEGINNINGS: [&str; 14] = [
+    "no leader",
     "host does not vote yet: ",
     "host had another folder in this group",
     "host has added host ",
@@ -16,6 +16,7 @@ const BEGINNINGS: [&str; 13] = [
     "host is a member of this group",
     "host is not a member: ",
     "host is running, but no longer has",
+    "host no longer has the group's data",
     "host runs on another folder",
     "the folder of host is an older copy",
     "the group has started without host ",
@@ -27,8 +28,11 @@ const BEGINNINGS: [&str; 13] = [
 fn may_name_call(message: &str) -> bool {
     let words: Vec<_> = message.split(' ').filter(|it| !it.contains(char::is_numeric)).collect();
     let words = words.join(" ");
-    // Another host's refusal follows "at ADDRESS: " or "refused: ".
-    let own = words.trim_start_matches("at ").trim_start_matches("refused: ");
+    // Another host's refusal follows one of these introductions.
+    let own = words
+        .trim_start_matches("at ")
+        .trim_start_matches("refused: ")
+        .trim_start_matches("host cannot join: ");
     BEGINNINGS.iter().any(|beginning| own.starts_with(beginning))
 }
 
@@ -54,7 +58,13 @@ mod tests {
     use super::*;
 
     /// Running hosts of 0.1.9 send these texts, and their folders store some of them.
-    const MESSAGES: [&str; 17] = [
+    const MESSAGES: [&str; 20] = [
+        "no leader (host 2: this is not host 2: no name fits. If the host has moved, call \
+         add_member with its new address)",
+        "host 3 no longer has the group's data, and does not count as a member: add it again with \
+         add_member",
+        "host 2 cannot join: host 1 has added host 2, but the `members` option of host 2 lists \
+         host 3, which belongs to another cluster. Correct `members`, or the address in add_member",
         "no leader: this host is not a member yet. Add it with add_member on a member",
         "no leader: too many voters run without their data. Start them on their folders, or else \
          stop all hosts and call recover_lost_quorum",
@@ -100,6 +110,7 @@ mod tests {
             for message in [
                 format!("entry 7: command 3 cannot be applied: the state machine failed: {own}"),
                 format!("the state was not restored: {own}"),
+                format!("host 2 cannot join: it has stopped in this group ({own})"),
                 format!("KeyError: 'add_member: {own}'"),
             ] {
                 assert_eq!(for_tool(&message), message);
