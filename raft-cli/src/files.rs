@@ -11,8 +11,8 @@ use crate::system;
 /// The mode of a file that only its owner may read.
 pub(crate) const PRIVATE: u32 = 0o600;
 pub(crate) const PUBLIC: u32 = 0o644;
-/// The end of a temporary name.
-const SUFFIX: &str = ".partial";
+/// The end of a temporary name. It names the tool, so that no user's file counts as a leftover.
+const SUFFIX: &str = ".raftcore.partial";
 
 /// A temporary file or folder next to its final path. It is removed on drop, unless `publish` has
 /// renamed it. If the process is killed, the next command that writes the same final path removes
@@ -140,10 +140,11 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let at = |name: &str| folder.path().join(name);
         let (in_use, _) = Partial::file(&at("out"), PRIVATE).unwrap();
-        let leftovers = [".out.x7Qb2k.partial", ".out.71-9000.partial", ".out.b.x7Qb2k.partial"];
+        let leftovers =
+            [".out.x7Qb2k.raftcore.partial", ".out.mine.partial", ".out.b.x7Qb2k.raftcore.partial"];
         leftovers.iter().for_each(|name| fs::write(at(name), "").unwrap());
         write(&at("out"), "text", PRIVATE).unwrap();
-        assert_eq!(leftovers.map(|name| at(name).exists()), [false, false, true]);
+        assert_eq!(leftovers.map(|name| at(name).exists()), [false, true, true]);
         assert!(in_use.path.exists());
     }
 }
