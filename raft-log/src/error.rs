@@ -250,7 +250,6 @@ impl fmt::Display for Error {
             ErrorKind::Full => "the disk is full",
             ErrorKind::Damaged => "stored data is damaged",
             ErrorKind::MissingFile => "a file is missing",
-            // python/raftcore/_host/blocking.py matches these words, to add its advice.
             ErrorKind::Locked => "the folder is open elsewhere",
             ErrorKind::ForeignFolder => "the folder belongs to another program",
             ErrorKind::NewerFormat => "the folder's format is too new: use a newer release",

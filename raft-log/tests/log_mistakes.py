@@ -34,7 +34,7 @@ MISTAKES = [
      "writer.rs", "writer.unwritten = Some(batch);", "drop(batch);"),
     ("two processes open one folder", "real_disk::log_can_be_reopened",
      "platform/unix.rs",
-     "retry(|| if writes { file.try_lock() } else { file.try_lock_shared() })?;", ""),
+     "if writes { file.try_lock() } else { file.try_lock_shared() }", "io::Result::Ok(())"),
     ("at startup, entries copied from an old file wrongly replace all later "
      "entries", "soak::log_with_entries_copied",
      "group.rs", "Record::Moved(record) => self.put_moved(",

@@ -19,8 +19,11 @@ use super::retry;
 /// grants an exclusive lock only on a file that is open for writing.
 pub(super) fn lock(path: &Path, writes: bool) -> io::Result<File> {
     let file = lock_options(writes).open(path)?;
-    retry(|| if writes { file.try_lock() } else { file.try_lock_shared() })?;
-    Ok(file)
+    match retry(|| if writes { file.try_lock() } else { file.try_lock_shared() }) {
+        // The standard library drops this error's number, which C and Python show.
+        Err(error) if error.kind() == io::ErrorKind::WouldBlock => Err(Errno::WOULDBLOCK.into()),
+        result => result.map(|()| file),
+    }
 }
 
 pub(super) fn unlock(file: &File) {

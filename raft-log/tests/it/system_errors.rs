@@ -194,7 +194,9 @@ fn inspecting_takes_a_shared_lock() {
     let lock = File::open(folder.0.join("lock")).unwrap();
     rustix::fs::flock(&lock, FlockOperation::LockShared).unwrap();
     inspect(&folder.0, true).unwrap();
-    assert_eq!(Folder::open(&folder.0, &small_options()).unwrap_err().kind, ErrorKind::Locked);
+    let error = Folder::open(&folder.0, &small_options()).unwrap_err();
+    assert_eq!(error.kind, ErrorKind::Locked);
+    assert_eq!(error.os_error().and_then(Errno::from_io_error), Some(Errno::WOULDBLOCK));
 }
 
 #[test]
