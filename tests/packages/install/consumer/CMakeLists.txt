@@ -8,3 +8,5 @@ target_link_libraries(shared PRIVATE raftcore::raftcore)
 
 add_executable(static main.c)
 target_link_libraries(static PRIVATE raftcore::raftcore-static)
+
+add_subdirectory(dependency)
