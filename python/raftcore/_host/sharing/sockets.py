@@ -6,7 +6,6 @@ import socket
 import sys
 from contextlib import ExitStack
 from pathlib import Path
-lazy import fcntl
 
 from ..._errors import StoppedError, UsageError
 
@@ -46,6 +45,8 @@ def wait(link: socket.socket, seconds: float, *, to_write: bool = False) -> bool
 
 def listen(path: str) -> socket.socket:
     """Listen on the path, unless another process does."""
+    import fcntl  # noqa: PLC0415 - Windows lacks it
+
     with ExitStack() as always, ExitStack() as on_failure:
         # Without the lock, two new owners could find the same dead socket, and the second would
         # remove the socket of the first. Unlock explicitly, because a fork copies the descriptor.

@@ -12,7 +12,6 @@ from contextlib import suppress
 from typing import Any, get_args, get_origin
 
 import msgspec
-lazy from pydantic_core import to_jsonable_python
 
 from .parts import is_model, path_to, walk
 from .records import Record
@@ -65,6 +64,7 @@ def rewritten_fields(model: Any, plain: Any, record: Record) -> list[str]:
     """Return the names of the fields that the application's custom serializers alter or leave out.
     `plain` is the output for `model` with those serializers. Each field in it is compared with
     pydantic's standard output. `record` lists the model's fields."""
+    from pydantic_core import to_jsonable_python  # noqa: PLC0415 - it is optional
 
     def is_visible(name: str, part: Any) -> bool:
         # Return whether `plain` holds this field in pydantic's standard form. A pydantic dataclass

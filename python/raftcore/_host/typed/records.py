@@ -2,6 +2,7 @@
 
 import copy
 import dataclasses
+import sys
 import time
 from collections.abc import Iterable
 from contextlib import suppress
@@ -9,7 +10,6 @@ from functools import cached_property
 from typing import Any
 
 import msgspec
-lazy import pydantic
 
 from .compare import is_identical
 from .hooks import assigned_by, run_again
@@ -71,7 +71,7 @@ class Field:
     def _converter(self) -> Any:
         """A model that has only this field, with the same options such as `use_enum_values`."""
         config, annotation = self._kind.model_config, self._info.rebuild_annotation()
-        return pydantic.create_model("Default", __config__=config, value=annotation)
+        return sys.modules["pydantic"].create_model("Default", __config__=config, value=annotation)
 
     def is_default(self, value: Any, *, may_call: bool = False) -> bool:
         """Return whether `value` is identical to this field's constant default. A factory of
@@ -234,4 +234,6 @@ def _blank_struct(kind: Any) -> Any:
 def adapter(annotation: Any) -> Any:
     """Return pydantic's `TypeAdapter` for a type. This is called only if the application uses
     pydantic models."""
+    import pydantic  # noqa: PLC0415 - it is optional
+
     return pydantic.TypeAdapter[Any](annotation)

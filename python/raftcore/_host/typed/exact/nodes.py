@@ -9,7 +9,6 @@ from uuid import UUID, SafeUUID
 lazy from zoneinfo import ZoneInfo
 
 import msgspec
-lazy from pydantic_core import TzInfo
 
 from ..compare import fixed_zone
 
@@ -44,6 +43,8 @@ def _zone(key: str) -> Any:
 
 
 def _pydantic_zone(seconds: int) -> Any:
+    from pydantic_core import TzInfo  # noqa: PLC0415 - it is optional
+
     return TzInfo(seconds)
 
 
