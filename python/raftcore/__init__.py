@@ -9,7 +9,6 @@ raft.
 simulates whole clusters.
 """
 
-import atexit
 from collections.abc import Sequence
 
 from . import _enums, _errors, _exit
@@ -217,12 +216,11 @@ def _settle() -> None:
         kind.__module__ = __name__
     Sequence.register(Entries)  # pyright: ignore
 
-    # `atexit` runs the latest handler first, so these follow the program's. Their own modules
-    # cannot register them: `-X lazy_imports=all` would delay that until the first host opens.
-    atexit.register(_exit.run_handlers)
+    # These run in the opposite order.
+    _exit.register(_exit.run_handlers)
     # This still runs if Ctrl-C interrupts `close_all`. As native code, it cannot be interrupted.
-    atexit.register(_before_exit)
-    atexit.register(_host_exit.close_all)
+    _exit.register(_before_exit)
+    _exit.register(_host_exit.close_all)
 
 
 _settle()

@@ -1,5 +1,6 @@
 """What hosts and nodes need when the program exits."""
 
+import atexit
 import contextlib
 import io
 import sys
@@ -11,6 +12,21 @@ handlers: list[Callable[[], None]] = []
 
 # `print` holds no reference to its stream, so a stream that is replaced must not be freed.
 _replaced: list[object] = []
+
+
+def register(handler: Callable[[], object]) -> None:
+    """Call `handler` at exit, after the handlers that the program registers after its import of
+    raftcore. `atexit` runs the latest handler first."""
+    if sys.get_lazy_imports() != "all":
+        atexit.register(handler)
+        return
+
+    # That import has then been put off, so the program may have registered its handlers already.
+    # `atexit` frees the arguments of a call only when all handlers have run.
+    class Last:
+        __del__ = staticmethod(handler)
+
+    atexit.register(lambda: atexit.register(id, Last()))
 
 
 def run_handlers() -> None:

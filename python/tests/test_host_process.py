@@ -84,6 +84,25 @@ def test_hosts_close_after_the_exit_handlers_if_all_imports_are_lazy(tmp_path, m
     assert (result.returncode, result.stdout) == (0, "7 raftcore\n"), result.stderr
 
 
+def test_hosts_close_after_an_exit_handler_that_precedes_the_lazy_import(tmp_path):
+    program = """if True:
+        import atexit
+        import raftcore
+
+        atexit.register(lambda: print(group.propose(2)))
+
+        class Echo(raftcore.StateMachine):
+            apply = save = restore = lambda self, value=0, at=None: value
+
+        group = raftcore.Host("data", id=1, members={1: "127.0.0.1:0"}).group(Echo())
+    """
+    command = [sys.executable, "-X", "lazy_imports=all", "-X", "dev", "-c", program]
+    result = subprocess.run(
+        command, cwd=tmp_path, capture_output=True, text=True, timeout=60, check=False
+    )
+    assert (result.returncode, result.stdout, result.stderr) == (0, "2\n", "")
+
+
 def test_opening_a_host_imports_logging_before_a_host_thread_needs_it(tmp_path):
     program = """
         with raftcore.Host(sys.argv[1], id=1, members={1: "127.0.0.1:0"}):
