@@ -122,7 +122,8 @@ fn a_joined_file_is_refused_if_a_part_of_it_cannot_be_read() {
         ([&text.as_bytes()[..200], own.as_bytes()], "damaged"),
         ([own.as_bytes(), format!("# {text}").as_bytes()], "commented out"),
         ([own.as_bytes(), format!("\u{feff}// {text}").as_bytes()], "commented out"),
-        ([own.as_bytes(), format!("REVOKED {text}").as_bytes()], "commented out"),
+        ([own.as_bytes(), format!("ОТОЗВАН {text}").as_bytes()], "commented out"),
+        ([own.trim_end().as_bytes(), format!("# {text}").as_bytes()], "commented out"),
     ] {
         fs::write(&site.tls.authority, parts.concat()).unwrap();
         site.refuses(&site.tls.authority, cause);

@@ -70,14 +70,6 @@ fn sections(bytes: &[u8]) -> Result<Vec<Pem>, &'static str> {
     let (text, ..) = UTF_8.decode(bytes);
     // The parser takes a blank line for the end of a section's headers.
     let lines: Vec<_> = text.split(['\n', '\r']).filter(|line| !line.trim().is_empty()).collect();
-    // It also finds a marker anywhere, so it would trust a CA that the user has commented out.
-    let mut before_markers = lines.iter().filter_map(|line| Some(line.split_once(BEGIN)?.0));
-    let is_comment =
-        |text: &str| !text.contains(END) && text.contains(|c: char| c.is_ascii_graphic());
-    if before_markers.any(is_comment) {
-        return Err("a PEM section is commented out, or other text precedes its BEGIN marker: \
-                    delete the section, or that text");
-    }
     let sections = pem::parse_many(lines.join("\n")).map_err(
         |_| "a PEM section is damaged: copy the file again, with only Base64 between BEGIN and END",
     )?;
@@ -92,5 +84,18 @@ fn sections(bytes: &[u8]) -> Result<Vec<Pem>, &'static str> {
         return Err("all or part of the file is neither UTF-8 nor UTF-16 with a byte order mark: \
                     save each part as PEM in UTF-8, and then join the parts");
     }
+    // The parser finds a marker anywhere, so it would trust a CA that the user has commented out.
+    if lines.iter().flat_map(|line| line.rsplit(BEGIN).skip(1)).any(is_comment) {
+        return Err("a PEM section is commented out, or other text precedes its BEGIN marker: \
+                    delete the section, or that text");
+    }
     Ok(sections)
+}
+
+/// Whether the text before a BEGIN marker has more than what joining two files leaves there: the
+/// first one's END marker, and the second one's byte order mark.
+fn is_comment(text: &str) -> bool {
+    let after_end = text.split_once(END).and_then(|(_, label)| label.split_once("-----"));
+    let rest = after_end.map_or(text, |(_, rest)| rest);
+    rest.contains(|it: char| !it.is_whitespace() && it != '\u{feff}')
 }
