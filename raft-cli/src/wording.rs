@@ -7,7 +7,7 @@
 
 /// How the messages that recommend a call begin, without the words that hold an id or an address.
 /// raft-host/src/engine and raft-host/src/api/members.rs write them.
-const BEGINNINGS: [&str; 14] = [
+const BEGINNINGS: [&str; 17] = [
     "no leader",
     "host does not vote yet: ",
     "host had another folder in this group",
@@ -18,8 +18,11 @@ const BEGINNINGS: [&str; 14] = [
     "host is running, but no longer has",
     "host no longer has the group's data",
     "host runs on another folder",
+    "the call timed out",
+    "the call's outcome was not confirmed",
     "the folder of host is an older copy",
     "the group has started without host ",
+    "the leader did not respond",
     "the machine at is not the member",
     "this is not host ",
 ];
@@ -58,7 +61,9 @@ mod tests {
     use super::*;
 
     /// Running hosts of 0.1.9 send these texts, and their folders store some of them.
-    const MESSAGES: [&str; 20] = [
+    const MESSAGES: [&str; 21] = [
+        "the leader did not respond before the timeout (host 2: this is not host 2: no name fits. \
+         If the host has moved, call add_member with its new address)",
         "no leader (host 2: this is not host 2: no name fits. If the host has moved, call \
          add_member with its new address)",
         "host 3 no longer has the group's data, and does not count as a member: add it again with \
