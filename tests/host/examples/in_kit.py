@@ -74,10 +74,12 @@ def test_rust(folder: Path) -> None:
 def main() -> None:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        for compiler, file in (("cc", "queue_in_kit.c"), ("c++", "queue_in_kit.cpp")):
-            run(
-                compiler, "-Iinclude", "-Iexamples/host", HERE / file, *LIBRARY, "-o", folder / "it"
-            )
+        for file, *compiler in (
+            ("queue_in_kit.c", "cc"),
+            ("queue_in_kit.cpp", "c++", "-std=c++23"),
+        ):
+            includes = ("-Iinclude", "-Iexamples/host")
+            run(*compiler, *includes, HERE / file, *LIBRARY, "-o", folder / "it")
             run(folder / "it")
         test_rust(folder)
 
