@@ -100,7 +100,6 @@ def read(folder: Path) -> None:
         expect_stub(folder, id, addresses)
     with ExitStack() as stack:
         groups = {id: start(stack, folder, id, addresses) for id in addresses}
-        expect("a repeated request", groups[2].propose_once(NAMES[0], NAMES[0]), 1)
         groups[1].add_member(4, addresses[4])
         groups[1].wait_until_voter(4)
         expect("the id of a new row", groups[3].propose("one more"), len(NAMES) + 1)

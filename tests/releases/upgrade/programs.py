@@ -89,7 +89,7 @@ def build(path: str) -> list[str]:
 def build_go(module: Path, program: Path) -> None:
     workspace = WORK / "go.work"
     workspace.write_text(
-        f'go 1.27\nuse "{module}"\n'
+        f'go 1.27.0\nuse "{module}"\n'
         f'replace github.com/raftcore/raftcore/bindings/go => "{ROOT}/bindings/go"\n'
     )
     script = 'eval "$("$0" env)" && go build -buildvcs=false -tags raftcore_static -o "$1" .'
