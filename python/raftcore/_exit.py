@@ -14,19 +14,23 @@ handlers: list[Callable[[], None]] = []
 _replaced: list[object] = []
 
 
+class _CalledWhenFreed:
+    def __init__(self, handler: Callable[[], object]) -> None:
+        self.handler = handler
+
+    def __del__(self) -> None:
+        self.handler()
+
+
 def register(handler: Callable[[], object]) -> None:
     """Call `handler` at exit, after the handlers that the program registers after its import of
     raftcore. `atexit` runs the latest handler first."""
-    if sys.get_lazy_imports() != "all":
+    if sys.get_lazy_imports() == "all":
+        # That import has been put off, so the program may have registered its handlers already.
+        # `atexit` frees the arguments of a call only when all handlers have run.
+        atexit.register(lambda: atexit.register(id, _CalledWhenFreed(handler)))
+    else:
         atexit.register(handler)
-        return
-
-    # That import has then been put off, so the program may have registered its handlers already.
-    # `atexit` frees the arguments of a call only when all handlers have run.
-    class Last:
-        __del__ = staticmethod(handler)
-
-    atexit.register(lambda: atexit.register(id, Last()))
 
 
 def run_handlers() -> None:
