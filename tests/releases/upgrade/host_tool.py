@@ -45,7 +45,7 @@ class Tool(ClusterTest):
         for id in IDS:
             self.tool(f"ready data-{id} --wait")
         self.tool("leader transfer data-1 2")
-        [group] = json.loads(self.tool("status data-2 --json"))["groups"]
+        [group] = json.loads(self.tool("status data-1 --json"))["groups"]
         self.assertEqual((group["leader"], len(group["members"])), (2, 3))
         for command in ("status", "alive", "members list", "verify", "snapshot", "log list"):
             self.tool(f"{command} data-1")
