@@ -15,7 +15,15 @@ pub(super) fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>,
     if webpki::anchor_from_trusted_cert(&der).is_ok() {
         return Ok(vec![der.into_owned()]);
     }
-    items(bytes, "certificate")
+    let certificates = items(bytes, "certificate")?;
+    // rustls skips these forms, such as the one of `openssl x509 -trustout`.
+    if let Some(other) = sections(bytes)?.iter().find(|it| it.tag().ends_with(" CERTIFICATE")) {
+        return Err(format!(
+            "a PEM section \"{:.40}\" cannot be used: convert it with `openssl x509`, or delete it",
+            other.tag()
+        ));
+    }
+    Ok(certificates)
 }
 
 /// Whether the file has a PEM section with a certificate revocation list (RFC 7468, section 6).
@@ -70,9 +78,10 @@ fn sections(bytes: &[u8]) -> Result<Vec<Pem>, &'static str> {
     let (text, ..) = UTF_8.decode(bytes);
     // The parser takes a blank line for the end of a section's headers.
     let lines: Vec<_> = text.split(['\n', '\r']).filter(|line| !line.trim().is_empty()).collect();
-    let sections = pem::parse_many(lines.join("\n")).map_err(
-        |_| "a PEM section is damaged: copy the file again, with only Base64 between BEGIN and END",
-    )?;
+    let sections = pem::parse_many(lines.join("\n")).map_err(|_| {
+        "a PEM section is damaged or commented out: delete it if it must not count, or else copy \
+         the file again, with only Base64 between BEGIN and END"
+    })?;
     // The parser skips all that is not a whole section, so count the markers. Without its zero
     // bytes, a marker is the same in every encoding.
     let ascii = String::from_utf8_lossy(bytes).replace('\0', "");
