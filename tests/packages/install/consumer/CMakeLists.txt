@@ -9,4 +9,6 @@ target_link_libraries(shared PRIVATE raftcore::raftcore)
 add_executable(static main.c)
 target_link_libraries(static PRIVATE raftcore::raftcore-static)
 
-add_subdirectory(dependency)
+if(HAS_CPP_PART)
+    add_subdirectory(dependency)
+endif()
