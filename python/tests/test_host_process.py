@@ -563,3 +563,13 @@ WAITS_FOR_IMPORT = {
 def test_the_host_warns_of_a_callback_that_waits_for_an_import(tmp_path, case):
     result = import_app(tmp_path, WAITS_FOR_IMPORT[case])
     assert "a thread waits for the import of 'app'" in result.stderr
+
+
+def test_codecs_need_no_pydantic_if_a_filter_makes_every_import_eager(tmp_path):
+    program = """
+        sys.modules["pydantic"] = sys.modules["pydantic_core"] = None
+        sys.set_lazy_imports_filter(lambda *_: False)
+        import raftcore.codecs
+    """
+    result = run(tmp_path, program)
+    assert result.returncode == 0, result.stderr
