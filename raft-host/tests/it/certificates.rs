@@ -125,6 +125,7 @@ fn a_joined_file_is_refused_if_a_part_of_it_cannot_be_read() {
         ([own.as_bytes(), format!("ОТОЗВАН {text}").as_bytes()], "commented out"),
         ([own.as_bytes(), format!("#{}", text.replace('\n', "\n#")).as_bytes()], "commented out"),
         ([own.as_bytes(), text.replace(" CERT", " TRUSTED CERT").as_bytes()], "openssl x509"),
+        ([own.as_bytes(), text.replace("CERTIFICATE", "PKCS7").as_bytes()], "that section alone"),
         ([own.trim_end().as_bytes(), format!("# {text}").as_bytes()], "commented out"),
     ] {
         fs::write(&site.tls.authority, parts.concat()).unwrap();

@@ -17,9 +17,12 @@ pub(super) fn certificates(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>,
     }
     let certificates = items(bytes, "certificate")?;
     // rustls skips these forms, such as the one of `openssl x509 -trustout`.
-    if let Some(other) = sections(bytes)?.iter().find(|it| it.tag().ends_with(" CERTIFICATE")) {
+    let is_skipped = |it: &Pem| it.tag().ends_with(" CERTIFICATE") || it.tag() == "PKCS7";
+    if let Some(other) = sections(bytes)?.into_iter().find(is_skipped) {
         return Err(format!(
-            "a PEM section \"{:.40}\" cannot be used: convert it with `openssl x509`, or delete it",
+            "a PEM section \"{:.40}\" cannot be used: delete it if it must not be trusted. \
+             Otherwise save that section alone, convert it with `openssl x509` or \
+             `openssl pkcs7 -print_certs`, and put the result in its place",
             other.tag()
         ));
     }
