@@ -242,6 +242,19 @@ def test_a_start_warns_if_the_state_lacks_compacted_entries(
     assert ("give the node a `restore` callback" in caplog.text) == warns
 
 
+@pytest.mark.parametrize("is_durable", [False, True])
+def test_a_first_start_from_a_snapshot_without_data_needs_no_restore(is_durable, tmp_path):
+    snapshot = raft.Snapshot(1, 1, raft.ConfState([1]), b"")
+    with raft.DurableStorage(tmp_path, reserve_bytes=0) as durable:
+        storage = durable if is_durable else raft.MemoryStorage()
+        storage.apply_snapshot(snapshot)
+        for count in (1, 2):
+            options = {"storage": storage, "apply": Counter().apply, "tick_seconds": TICK}
+            with raft_threading.Node(raft.Config(id=1), **options) as node:
+                node.wait_for_leader(60)
+                assert node.propose(b"x").result(60) == count
+
+
 # A full disk.
 
 FULL = """

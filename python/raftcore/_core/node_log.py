@@ -116,7 +116,8 @@ class NodeLog:
         """Create a node from the stored state, and return it with the stored snapshot.
 
         If `restores` is true, the caller restores the application from the stored snapshot, so the
-        node delivers only the entries after that snapshot.
+        node delivers only the entries after that snapshot. A snapshot without data that ends where
+        the log begins needs no restoring: that is how a first start can give the membership.
         """
         if not isinstance(self._read, MemoryStorage):
             self._thread.start()
@@ -125,7 +126,9 @@ class NodeLog:
 
         def make() -> tuple[RawNode, Snapshot]:
             snapshot, config = self.read.snapshot(), self._config
-            if restores and snapshot.index > config.applied:
+            is_initial = not snapshot.data and snapshot.index == self.read.first_index() - 1
+            is_restored = restores or (is_initial and config.applied == 0)
+            if is_restored and snapshot.index > config.applied:
                 config = config.replace(applied=snapshot.index)
             raw = RawNode(config, self.read)
             if config.applied == 0:

@@ -386,6 +386,7 @@ class SimCluster:
         one.applied, one.members = snapshot.index, one.memory.initial_state()[1]
         if snapshot.index:
             one.machine.restore(snapshot.data)
+        one.config = one.config.replace(applied=one.applied)
         one.node = RawNode(one.config, one.memory)
         one.seen = one.node.status()
         self._checks.watch(one.node, one.config, one.memory, one.applied)

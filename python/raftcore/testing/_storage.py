@@ -141,7 +141,8 @@ class _Check:
         self.nodes[3].close()
         self.own = self.reopen(self.own)  # type: ignore[arg-type]
         self.compare(when)
-        self.nodes[3] = RawNode(Config(id=3, seed=3), self.own)
+        applied = self.reference.snapshot().index
+        self.nodes[3] = RawNode(Config(id=3, seed=3, applied=applied), self.own)
 
     def compare(self, when: str) -> None:
         own, reference = self.own, self.reference
