@@ -15,6 +15,7 @@ from inspect import isawaitable
 from typing import Any
 
 from .._errors import StoppedError
+from .._functions import check_not_coroutine
 from .._raftcore import (
     ConfChange,
     ConfChangeV2,
@@ -264,6 +265,8 @@ class Applier:
             return result
         self._suspended = name, self._now
         try:
-            return await result
+            result = await result
         finally:
             self._suspended = None
+        check_not_coroutine(name, result, "add the missing `await`")
+        return result

@@ -10,6 +10,7 @@ from typing import Any, Protocol, runtime_checkable
 
 from .._enums import FolderErrorReason
 from .._errors import FolderError, StoppedError
+from .._functions import check_finished, check_not_async, check_not_generator
 from .._raftcore import (
     Config,
     DurableStorage,
@@ -26,11 +27,19 @@ _log = logging.getLogger("raftcore")
 
 _FULL_DISK_SECONDS = 1.0
 
+_BLOCKING_CURE = (
+    "use `def`, and finish the work before you return, for example with "
+    "`asyncio.run_coroutine_threadsafe(coroutine, loop).result()`"
+)
+
 
 @runtime_checkable
 class Storage(Protocol):
     """The interface for implementing your own log storage for `aio.Node`. One worker thread calls
     its methods, one at a time, and never while a callback of the node runs or is suspended.
+
+    The methods must finish their work before they return. The node refuses `async def`, `yield`,
+    and a result that is an awaitable or a future, with TypeError.
 
     If the storage shares no connection, database or other data with the callbacks, give it the
     attribute `shares_nothing = True`. `persist` and the callbacks then do not wait for each other.
@@ -93,6 +102,8 @@ class NodeLog:
             self._read = storage
         else:
             self._own = storage
+            check_not_async("the storage's `persist`", storage.persist, _BLOCKING_CURE)
+            check_not_generator("the storage's `persist`", storage.persist)
         may_share = self._own is not None and not _shares_nothing(storage)
         self.turns = Turns(tick_seconds) if may_share else None
         self._folder = storage.folder if isinstance(storage, DurableStorage) else None
@@ -122,7 +133,9 @@ class NodeLog:
         if not isinstance(self._read, MemoryStorage):
             self._thread.start()
         if self._own is not None:
-            self._read = await self._in_thread(self._own.load)
+            loaded = await self._in_thread(self._own.load)
+            check_finished("the storage's `load`", loaded, _BLOCKING_CURE)
+            self._read = loaded
 
         def make() -> tuple[RawNode, Snapshot]:
             snapshot, config = self.read.snapshot(), self._config
@@ -182,7 +195,8 @@ class NodeLog:
             return
         if self._own is not None:
             async with self.turns or contextlib.nullcontext():
-                await self._in_thread(self._own.persist, ready)
+                result = await self._in_thread(self._own.persist, ready)
+            check_finished("the storage's `persist`", result, _BLOCKING_CURE)
         log, folder = self.read, self._folder
         if not isinstance(log, DurableStorage) or folder is None or not ready.must_sync:
             log.persist(ready)

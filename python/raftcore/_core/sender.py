@@ -7,10 +7,13 @@ from typing import Any, Protocol, runtime_checkable
 
 from .._enums import MessageKind, SnapshotStatus
 from .._errors import FolderError
+from .._functions import check_not_coroutine, check_not_generator
 from .._raftcore import Message, RawNode
 from .node_log import NodeLog
 
 _log = logging.getLogger("raftcore")
+
+_SENDING_CURE = "use `def`, and queue the messages or start a task with `asyncio.create_task`"
 
 
 @runtime_checkable
@@ -23,6 +26,9 @@ class Transport(Protocol):
         If `send` raises, the messages count as lost, and the node logs a warning and continues.
         `send` can be called for a new member before the application has seen the `MembersChanged`
         event.
+
+        The node never awaits the result. A Task or a Future is ignored. A coroutine, as from
+        `async def`, stops the node.
         """
         ...
 
@@ -40,7 +46,8 @@ class SnapshotTransport(Transport, Protocol):
 
         `DurableStorage.open_snapshot(message.snapshot)` returns the contents. Call
         `Node.report_snapshot` when the transfer has finished or failed. If this method raises, the
-        node reports the failure itself, and logs a warning.
+        node reports the failure itself, and logs a warning. As with `send`, a coroutine stops the
+        node.
         """
         ...
 
@@ -61,6 +68,8 @@ class Sender:
         self._send_snapshot: Callable[[int, Message], None] | None = getattr(
             transport, "send_snapshot", None
         )
+        for name in ("send", "send_snapshot"):
+            check_not_generator(f"the transport's `{name}`", getattr(transport, name, None))
         self._log = log
         self._report = report
         # The members for which a failed send was logged recently.
@@ -115,10 +124,10 @@ class Sender:
         """Log the next failure to send to each member, even if an earlier one was logged."""
         self._warned.clear()
 
-    def _try_send(self, send: Callable[[int, Any], None], to: int, what: object) -> bool:
+    def _try_send(self, send: Callable[[int, Any], object], to: int, what: object) -> bool:
         """Call the transport, and return False if it raises. Raft resends lost messages."""
         try:
-            send(to, what)
+            result = send(to, what)
         # `send` is synchronous, so a CancelledError comes from the transport, not from this task.
         except (Exception, asyncio.CancelledError) as error:
             if to not in self._warned:
@@ -126,4 +135,7 @@ class Sender:
                 text = "node %d: messages to %d are lost, because the transport raised %r"
                 _log.warning(text, self._id, to, error, exc_info=error)
             return False
+        if result is not None:
+            name = "send_snapshot" if isinstance(what, Message) else "send"
+            check_not_coroutine(f"the transport's `{name}`", result, _SENDING_CURE)
         return True

@@ -25,6 +25,7 @@ from .. import (
     SnapshotStatus,
     Status,
 )
+from .._functions import check_not_coroutine, check_not_generator
 from .._raftcore import _InvariantChecks
 from ._svg import timeline
 from ._violation import Violation
@@ -73,6 +74,14 @@ class RegisterMachine:
 
 def _ids(members: ConfState) -> set[int]:
     return {*members.voters, *members.voters_outgoing, *members.learners}
+
+
+def _call(machine: Machine, name: str, data: bytes) -> None:
+    """Call `apply` or `restore`. If neither ran, all states would be equal, and pass the checks."""
+    method, title = getattr(machine, name), f"the machine's `{name}`"
+    if (result := method(data)) is not None:
+        check_not_generator(title, method)
+        check_not_coroutine(title, result, "use `def`, because SimCluster has no event loop")
 
 
 class _Member:
@@ -385,7 +394,7 @@ class SimCluster:
         one.machine = self._make_machine()
         one.applied, one.members = snapshot.index, one.memory.initial_state()[1]
         if snapshot.index:
-            one.machine.restore(snapshot.data)
+            _call(one.machine, "restore", snapshot.data)
         one.config = one.config.replace(applied=one.applied)
         one.node = RawNode(one.config, one.memory)
         one.seen = one.node.status()
@@ -445,7 +454,7 @@ class SimCluster:
         self._write(member, ready)
         self._send(member, ready, after_sync=True)
         if ready.snapshot is not None:
-            one.machine.restore(ready.snapshot.data)
+            _call(one.machine, "restore", ready.snapshot.data)
             one.applied, one.members = ready.snapshot.index, ready.snapshot.conf_state
             self._checks.restored(member, ready.snapshot, one.machine.snapshot())
             self._note("snapshot", node=member, index=one.applied)
@@ -461,7 +470,7 @@ class SimCluster:
         assert one.node is not None
         change = entry.conf_change()
         if change is None and entry.data:
-            one.machine.apply(entry.data)
+            _call(one.machine, "apply", entry.data)
         one.applied = entry.index
         self._checks.applied(member, entry, one.machine.snapshot())
         if change is None:
