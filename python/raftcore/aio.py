@@ -62,7 +62,7 @@ from ._core.events import Event, LeaderChanged, MembersChanged, RoleChanged, Sna
 from ._core.handover import Handover
 from ._core.node_log import NodeLog, Storage
 from ._core.pacing import Pacing
-from ._core.proposals import Proposals
+from ._core.proposals import Proposals, not_empty
 from ._core.reads import Reads
 from ._core.sender import Sender, SnapshotTransport, Transport
 from ._functions import check_not_generator
@@ -362,12 +362,17 @@ class Node:
         the storage hangs; the node never retries a proposal. Cancelling the call does not withdraw
         the proposal. With `check_quorum` off, a leader waits for a majority indefinitely. Raises
         FolderError, and proposes nothing, while the disk of a DurableStorage is full except for its
-        reserved space. Such a leader transfers its leadership.
+        reserved space. Such a leader transfers its leadership. With `apply`, raises ValueError for
+        an empty payload.
         """
+        if self._callbacks.apply is not None:
+            not_empty(data)
         return await self._expect(self._open_to_propose().propose(data))
 
     async def propose_many(self, payloads: Iterable[Buffer]) -> list[Any]:
         """Propose payloads as one batch, and return the results of `apply`. See `propose`."""
+        if self._callbacks.apply is not None:
+            payloads = map(not_empty, payloads)
         span = self._open_to_propose().propose_many(payloads)
         # Register all waiters before yielding to the loop: the entries may be applied immediately.
         return await asyncio.gather(*[self._expect(position) for position in span])

@@ -37,6 +37,7 @@ from . import (
     StoppedError,
     aio,
 )
+from ._core.proposals import not_empty
 from ._worker import is_executor_stopped, is_thread_refused, run_in_new_worker
 
 __all__ = ["Node"]
@@ -279,12 +280,13 @@ class Node:
         self.wake()
 
     def propose(self, data: Buffer) -> Future[Any]:
-        """Propose a payload on the leader. The future resolves to the result of `apply`."""
-        return self._submit(aio.Node.propose, bytes(memoryview(data)))
+        """Propose a payload on the leader. The future resolves to the result of `apply`. Raises
+        ValueError for an empty payload."""
+        return self._submit(aio.Node.propose, bytes(memoryview(not_empty(data))))
 
     def propose_many(self, payloads: Iterable[Buffer]) -> Future[list[Any]]:
         """Propose payloads as one batch. The future resolves to the list of results of `apply`."""
-        copies = [bytes(memoryview(data)) for data in payloads]
+        copies = [bytes(memoryview(not_empty(data))) for data in payloads]
         return self._submit(aio.Node.propose_many, copies)
 
     def read_index(self) -> Future[int]:

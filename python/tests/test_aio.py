@@ -99,6 +99,47 @@ async def test_a_proposal_resolves_with_what_apply_returned():
         assert other.applied >= index
 
 
+@pytest.mark.parametrize("empty", [b"", bytearray(), memoryview(b"x")[1:]])
+@run
+async def test_an_empty_payload_is_refused_with_its_whole_batch(empty):
+    async with Cluster(1) as cluster:
+        leader = await cluster.leader()
+        with pytest.raises(ValueError, match="a payload is empty"):
+            await leader.propose(empty)
+        with pytest.raises(ValueError, match="a payload is empty"):
+            await leader.propose_many(iter([b"one", empty]))
+        assert await leader.propose(b"\0" + empty) == 1
+
+
+def test_the_threading_node_refuses_an_empty_payload_before_it_returns_a_future():
+    options = {"storage": raft.MemoryStorage(voters=[1]), "apply": Counter().apply}
+    with raft_threading.Node(raft.Config(id=1), tick_seconds=TICK, **options) as node:
+        node.wait_for_leader(60)
+        with pytest.raises(ValueError, match="a payload is empty"):
+            node.propose(b"")
+        with pytest.raises(ValueError, match="a payload is empty"):
+            node.propose_many([b"one", b""])
+        assert node.propose(b"\0").result(60) == 1
+
+
+@run
+async def test_a_node_without_apply_accepts_an_empty_payload():
+    storage, committed = raft.MemoryStorage(voters=[1]), []
+
+    async def drive():
+        async for ready in node:
+            storage.persist(ready)
+            committed.extend(entry.data for entry in ready.committed)
+
+    async with aio.Node(raft.Config(id=1), storage=storage, tick_seconds=TICK) as node:
+        driver = asyncio.create_task(drive())
+        await node.wait_for_leader()
+        await node.propose(b"")
+        await node.propose_many([b""])
+        driver.cancel()
+    assert committed == [b""] * 3
+
+
 @run
 async def test_a_read_index_response_from_before_a_restart_is_ignored():
     async with Cluster() as cluster:

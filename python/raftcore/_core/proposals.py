@@ -1,12 +1,21 @@
 """The callers of an `aio.Node` that wait for their entries to be applied."""
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Buffer, Callable, Mapping
 from typing import Any
 
 from .._errors import OutcomeUnknown
 from .._raftcore import Entries, Position
 from .futures import fail
+
+
+def not_empty(data: Buffer) -> Buffer:
+    """Return a payload for `apply`. Raise ValueError if it is empty: in the log, it would look like
+    a new leader's first entry, which `apply` does not get."""
+    if not memoryview(data).nbytes:
+        text = "a payload is empty, so `apply` would never get it: nothing was proposed"
+        raise ValueError(f"{text}. Begin every payload with a byte, such as a version")
+    return data
 
 
 class Proposals:
