@@ -27,7 +27,15 @@ public:
     virtual result<> restore(const snapshot &from) = 0;
     /// Applies a committed entry. A new leader's first entry has no data.
     virtual result<> apply(const entry &committed) = 0;
-    /// Called when the membership has changed. Store the membership in the next snapshot.
+    /// Called in the place of `apply` for the membership change in the entry at `index`. `now` is
+    /// the resulting membership: store it in the next snapshot, or with `index` in your own state.
+    /// A change that cannot be applied leaves the membership as it was. The call is left out if a
+    /// received snapshot or the stored membership already contains the change.
+    virtual result<> changed(const membership &now, uint64_t /* index */, const conf_change &)
+    {
+        return changed(now);
+    }
+    /// The short form, which the function above calls unless you override that one.
     virtual result<> changed(const membership &) { return {}; }
     /// Serves a linearizable read. Called once all entries up to its read index are applied.
     virtual void answer(std::string_view /* context of the read */) {}
@@ -115,7 +123,10 @@ private:
         result<std::optional<membership>> now = node_.apply(one);
         if (!now) return now.error();
         if (!*now) return {};
-        return application_.changed(**now);
+        // Every node skips a change that it cannot decode, so that must not end the loop.
+        const result<conf_change> change = conf_change::decode(one.kind, one.data);
+        if (!change && !change.error().is_refused()) return change.error();
+        return application_.changed(**now, one.index, change ? *change : conf_change());
     }
 
     /// Serves the pending reads whose index has been applied.

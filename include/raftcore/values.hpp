@@ -128,6 +128,7 @@ public:
     /// The single-member operations of this membership change. The application may modify them
     /// before it applies the change.
     std::vector<raftcore_conf_change_step> &steps() noexcept { return steps_; }
+    const std::vector<raftcore_conf_change_step> &steps() const noexcept { return steps_; }
     const std::string &context() const noexcept { return context_; }
     uint64_t id() const noexcept { return id_; }
 

@@ -86,6 +86,54 @@ static void an_error_of_the_application_ends_the_loop()
     }
 }
 
+/// An application that overrides the long form of `changed`.
+struct change_recorder : raftcore::application {
+    std::vector<std::string> changes;
+
+    void send(const raftcore::message &) override {}
+    result<> restore(const raftcore::snapshot &) override { return {}; }
+    result<> apply(const raftcore::entry &) override { return {}; }
+    result<> changed(const raftcore::membership &now, uint64_t index,
+                     const raftcore::conf_change &change) override
+    {
+        std::string line = std::to_string(index) + ":";
+        for (const auto &step : change.steps()) line += " node " + std::to_string(step.node);
+        const size_t count = now.voters.size() + now.learners.size();
+        changes.push_back(line + " '" + change.context() + "' of " + std::to_string(count));
+        return {};
+    }
+};
+
+static void changed_gets_the_index_and_the_context()
+{
+    change_recorder app;
+    raftcore::node node = raftcore::node::create(raftcore::config(1)).value();
+    raftcore::loop loop(node, app);
+    OK(node.bootstrap({{1, "first"}}));
+    OK(loop.drain());
+    OK(node.campaign());
+    OK(loop.drain());
+    OK(node.propose(raftcore::conf_change().add_learner(2).add_learner(3).context("others")));
+    OK(loop.drain());
+    // The last change leaves the joint configuration.
+    const std::vector<std::string> wanted = {"1: node 1 'first' of 1",
+                                             "3: node 2 node 3 'others' of 3", "4: '' of 3"};
+    CHECK(app.changes == wanted);
+}
+
+static void a_change_that_cannot_be_decoded_does_not_end_the_loop()
+{
+    raftcore::storage log = raftcore::storage::memory(raftcore::membership({1})).value();
+    const std::vector<raftcore::entry> entries = {
+        {1, 1, raftcore::bytes_view("\xff"), RAFTCORE_ENTRY_CONF_CHANGE_V2, 0}};
+    OK(log.append(entries));
+    OK(log.set_hard_state({1, 1, 1}));
+    change_recorder app;
+    raftcore::node node = raftcore::node::create(raftcore::config(1), log).value();
+    OK(raftcore::loop(node, app).drain());
+    CHECK(app.changes == std::vector<std::string>{"1: '' of 1"});
+}
+
 /// A test group whose members put their messages in outboxes, where they wait until the test
 /// delivers them.
 struct group {
@@ -183,6 +231,8 @@ int main()
 {
     single_member_loop_runs_all_steps_in_order();
     an_error_of_the_application_ends_the_loop();
+    changed_gets_the_index_and_the_context();
+    a_change_that_cannot_be_decoded_does_not_end_the_loop();
     a_new_member_is_restored_from_a_snapshot();
     loop_runs_until_it_is_stopped();
     the_default_application_only_sends_restores_and_applies();
