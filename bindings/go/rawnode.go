@@ -363,7 +363,7 @@ func (rn *RawNode) step(m *pb.Message) error {
 		return nil
 	}
 	if lacksTerm(m) {
-		m = rn.withTerm(m)
+		return rn.stepWithoutTerm(m)
 	}
 	return rn.translate(rn.node.Step(m))
 }
@@ -385,33 +385,51 @@ func (rn *RawNode) anotherID() *uint64 {
 
 // lacksTerm reports whether the current term must be filled in before m is stepped. Peers always
 // set the term in the message types below, but the application may omit it. Vote requests are not
-// listed. etcd's raft panics on a vote request without a term, so there is no working behaviour to
-// match.
+// listed. etcd's raft panics when it grants one without a term, so there is no working behaviour
+// to match.
 func lacksTerm(m *pb.Message) bool {
 	if m.GetTerm() != 0 {
 		return false
 	}
 	switch m.GetType() {
 	case pb.MsgTimeoutNow, pb.MsgApp, pb.MsgAppResp, pb.MsgHeartbeat, pb.MsgHeartbeatResp,
-		pb.MsgSnap, pb.MsgReadIndexResp:
+		pb.MsgSnap, pb.MsgReadIndexResp, pb.MsgVoteResp:
 		return true
+	case pb.MsgPreVoteResp: // The library takes a rejection without a term.
+		return !m.GetReject()
 	}
 	return false
 }
 
-// withTerm returns a copy of m with this node's current term filled in. etcd's raft treats a
-// message without a term as one of the current term, whereas the C library would reject it.
-func (rn *RawNode) withTerm(m *pb.Message) *pb.Message {
+// stepWithoutTerm steps m as a message of this node's current term, as etcd's raft does.
+func (rn *RawNode) stepWithoutTerm(m *pb.Message) error {
 	state, err := rn.node.State()
 	if err != nil {
-		return m
+		return rn.translate(err)
 	}
-	m = proto.Clone(m).(*pb.Message)
-	m.Term = ref(max(state.Term, 1))
-	if m.GetType() == pb.MsgTimeoutNow && m.GetFrom() == None {
+	m = proto.CloneOf(m)
+	kind := m.GetType()
+	if kind == pb.MsgTimeoutNow && m.GetFrom() == None {
 		m.From = rn.anotherID()
 	}
-	return m
+	// Term 0 and the term of a bootstrap have no leader, so a leader's message must not name them.
+	// The library takes it without a term instead. Only the library knows of a stored bootstrap.
+	if kind == pb.MsgTimeoutNow && state.Term == 0 ||
+		(kind == pb.MsgApp || kind == pb.MsgHeartbeat) && state.Term == 1 {
+		err := rn.translate(rn.node.Step(m))
+		if refused, ok := err.(*RefusedError); !ok || refused.Code != capi.RefusalMissingTerm {
+			return err
+		}
+	}
+	switch {
+	case kind == pb.MsgPreVoteResp: // A granted pre-vote names the next term.
+		m.Term = ref(state.Term + 1)
+	case state.Term == 0 && IsResponseMsg(kind) && kind != pb.MsgReadIndexResp:
+		return nil // A node in term 0 has sent nothing that this could answer.
+	default:
+		m.Term = ref(max(state.Term, 1))
+	}
+	return rn.translate(rn.node.Step(m))
 }
 
 // proposeEntries proposes the entries of a MsgProp that the application made.

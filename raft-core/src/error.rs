@@ -64,7 +64,8 @@ pub enum Refusal {
         to: NodeId,
     },
     /// The message has no term. Only proposals, read requests, and a pre-vote rejection from a node
-    /// that is still in term 0 may omit the term.
+    /// that is still in term 0 may omit the term. As in etcd's raft, a node in term 0 also takes a
+    /// `MsgTimeoutNow` without one, and a bootstrapped node in term 1 an append or a heartbeat.
     #[error("{} must have a term", .0.wire_name())]
     MissingTerm(MessageKind),
     /// A proposal or read request that carries a term.

@@ -268,13 +268,26 @@ impl<S: Storage> Core<S> {
         is_stuck
     }
 
+    /// Whether this node was bootstrapped, and has seen neither an election nor a contradiction.
+    pub(crate) fn is_in_bootstrap_term(&self) -> bool {
+        matches!(self.founding.bootstrap, Bootstrap::Stored | Bootstrap::Complete)
+            && self.term() == BOOTSTRAP_TERM
+    }
+
     /// Refuses a leader's message if the leader's log contradicts this node's bootstrap entries. In
     /// that case, the first entries of the two logs have equal indexes and terms, but different
     /// contents. Raft compares only indexes and terms, so without this check it would consider the
-    /// logs to match.
+    /// logs to match. A message whose `term` is zero proves nothing, because no leader has sent it.
     #[inline]
-    pub(crate) fn check_founding(&mut self, append: Option<&Append>) -> Result<(), Refusal> {
-        if self.founding.bootstrap == Bootstrap::None || self.log.last().term != BOOTSTRAP_TERM {
+    pub(crate) fn check_founding(
+        &mut self,
+        term: Term,
+        append: Option<&Append>,
+    ) -> Result<(), Refusal> {
+        if self.founding.bootstrap == Bootstrap::None
+            || self.log.last().term != BOOTSTRAP_TERM
+            || term == Term::ZERO
+        {
             return Ok(());
         }
         let mut entries = append.into_iter().flat_map(|append| &append.entries);

@@ -56,8 +56,13 @@ impl<S: Storage> Raft<S> {
 
     /// Handles an append. Accepts the entries if the log contains the previous position (paper,
     /// figure 2, AppendEntries, receiver steps 2 to 5).
-    pub(crate) fn on_append(&mut self, from: NodeId, append: Append) -> Result<(), Refusal> {
-        self.core.check_founding(Some(&append))?;
+    pub(crate) fn on_append(
+        &mut self,
+        from: NodeId,
+        term: Term,
+        append: Append,
+    ) -> Result<(), Refusal> {
+        self.core.check_founding(term, Some(&append))?;
         check_append(&self.core, &append)?;
         self.follow(from);
         let core = &mut self.core;
@@ -101,12 +106,12 @@ impl<S: Storage> Raft<S> {
     pub(crate) fn on_heartbeat(
         &mut self,
         from: NodeId,
+        term: Term,
         heartbeat: Heartbeat,
     ) -> Result<(), Refusal> {
         let Heartbeat { commit, context } = heartbeat;
         check_limit(commit)?;
-        self.core.check_founding(None)?;
-        let term = self.core.term();
+        self.core.check_founding(term, None)?;
         self.core.founding.on_heartbeat(&context, term);
         self.follow(from);
         let core = &mut self.core;

@@ -51,7 +51,7 @@ impl<S: Storage> Raft<S> {
         if term == Term::ZERO {
             // A pre-vote rejection may have term 0, because its sender may still be in term 0.
             let rejects = matches!(body, Body::PreVoteResponse(response) if response.rejected);
-            if !has_no_term && !rejects {
+            if !has_no_term && !rejects && !self.takes_without_term(body) {
                 return Err(Refusal::MissingTerm(body.kind()));
             }
         } else if has_no_term {
@@ -61,6 +61,18 @@ impl<S: Storage> Raft<S> {
             return Err(Refusal::TermLimit(term));
         }
         Ok(())
+    }
+
+    /// Whether the node takes this message of a leader without a term. Tests for etcd's raft step
+    /// such messages, and the Go module gives them the current term. That fails only in the terms
+    /// that have no leader: term 0, and the term of a bootstrap.
+    #[cold]
+    fn takes_without_term(&self, body: &Body) -> bool {
+        match body {
+            Body::TimeoutNow => self.core.term() == Term::ZERO,
+            Body::Append(_) | Body::Heartbeat(_) => self.core.is_in_bootstrap_term(),
+            _ => false,
+        }
     }
 
     /// Compares the message's term with this node's term, then dispatches the message to its
@@ -74,8 +86,8 @@ impl<S: Storage> Raft<S> {
             // A term has only one leader, so a leader ignores appends, heartbeats and snapshots of
             // its own term.
             Body::Append(_) | Body::Heartbeat(_) | Body::Snapshot(_) if self.role.is_leader() => {}
-            Body::Append(append) => self.on_append(from, append)?,
-            Body::Heartbeat(heartbeat) => self.on_heartbeat(from, heartbeat)?,
+            Body::Append(append) => self.on_append(from, term, append)?,
+            Body::Heartbeat(heartbeat) => self.on_heartbeat(from, term, heartbeat)?,
             Body::Snapshot(snapshot) => self.on_snapshot(from, snapshot)?,
             Body::AppendResponse(response) => {
                 if let Role::Leader(leader) = &mut self.role {

@@ -129,6 +129,17 @@ fn wrongly_bootstrapped_new_member_refuses_the_leader() {
 }
 
 #[test]
+fn bootstrapped_node_takes_an_append_without_a_term_only_before_an_election() {
+    let mut member = bootstrapped(3, MemoryStorage::new(), &[1, 2, 3]);
+    let empty = Append { prev: at(1, 3), entries: raftcore::Entries::new(), commit: Index(3) };
+    let append = |term| message(1, 3, term, Body::Append(empty.clone()));
+    assert_eq!((member.step(append(0)), member.term()), (Ok(()), 1));
+    member.step(append(2)).unwrap();
+    let refusal = Refusal::MissingTerm(append(0).body.kind());
+    assert_eq!(member.step(append(0)), Err(refusal.into()));
+}
+
+#[test]
 fn bootstrap_mismatch_error_names_the_remedy() {
     let expected = "this node's bootstrap does not match the leader's log: delete this node's \
         storage. Start all founders in the same way with the same list, and do not bootstrap a \

@@ -20,6 +20,7 @@ func TestSeededCallsGiveTheSameResultsAsEtcdRaft(t *testing.T) {
 			p := buildTraces(t, version)
 			p.compare("Panics", 1)
 			p.compare("StoredMembership", 1)
+			p.compare("MessagesWithoutATerm", 1)
 			for _, calls := range []string{"MemoryStorage", "RawNode", "Node"} {
 				lines := 0
 				for seed := first; seed < first+seeds; seed++ {

@@ -77,6 +77,7 @@ const (
 	RefusalMalformed        = C.RAFTCORE_REFUSAL_MALFORMED
 	RefusalLocalKind        = C.RAFTCORE_REFUSAL_LOCAL_KIND
 	RefusalNotAMember       = C.RAFTCORE_REFUSAL_NOT_A_MEMBER
+	RefusalMissingTerm      = C.RAFTCORE_REFUSAL_MISSING_TERM
 	RefusalCommitBeyondLog  = C.RAFTCORE_REFUSAL_COMMIT_BEYOND_LOG
 	RefusalConflict         = C.RAFTCORE_REFUSAL_CONFLICT_WITH_COMMITTED
 	OutcomeReplaced         = C.RAFTCORE_OUTCOME_REPLACED

@@ -60,3 +60,7 @@ func overTheWire(m message) (received message) {
 }
 
 func encode(cs *pb.ConfState) []byte { return must(cs.Marshal()) }
+
+func (founders) InitialState() (hardState, pb.ConfState, error) {
+	return hardState{}, pb.ConfState{Voters: []uint64{1, 2, 3}}, nil
+}

@@ -67,3 +67,7 @@ func overTheWire(m message) message {
 }
 
 func encode(cs *pb.ConfState) []byte { return must(proto.Marshal(cs)) }
+
+func (founders) InitialState() (hardState, *pb.ConfState, error) {
+	return &pb.HardState{}, &pb.ConfState{Voters: []uint64{1, 2, 3}}, nil
+}
