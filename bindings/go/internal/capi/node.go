@@ -528,12 +528,12 @@ func (n *Node) takeConfState(status C.int32_t, c *C.raftcore_conf_state) (*pb.Co
 // State is the state of a node.
 type State struct {
 	ID, Term, Vote, Commit, Applied, Leader, TransferringTo uint64
-	FirstIndex, LastIndex                                   uint64
+	LastIndex                                               uint64
 	Role                                                    int32
 	HasReady, Faulted                                       bool
 }
 
-// State returns the node's state.
+// State returns the node's state. Like Details, it calls no storage that is written in Go.
 func (n *Node) State() (State, error) {
 	if err := n.enter(); err != nil {
 		return State{}, err
@@ -544,8 +544,7 @@ func (n *Node) State() (State, error) {
 	return State{
 		ID: uint64(s.id), Term: uint64(s.term), Vote: uint64(s.vote), Commit: uint64(s.commit),
 		Applied: uint64(s.applied), Leader: uint64(s.leader),
-		TransferringTo: uint64(s.transferring_to),
-		FirstIndex:     uint64(s.first_index), LastIndex: uint64(s.last_index),
+		TransferringTo: uint64(s.transferring_to), LastIndex: uint64(s.last_index),
 		Role: int32(s.role), HasReady: s.has_ready == 1, Faulted: s.faulted != 0,
 	}, nil
 }

@@ -362,10 +362,18 @@ int32_t rc_persist(rc_node ref)
     return leave(node, enter(node));
 }
 
+/* Set while this thread reads a node's status. The library then asks the storage for its first
+ * index, which Go's status does not have. The request must not reach a storage written in Go: as
+ * with etcd's raft, the caller may hold that storage's lock. */
+static _Thread_local int is_reading_status;
+
 int32_t rc_state(rc_node ref)
 {
     struct node *node = of(ref);
-    return leave(node, raftcore_node_status(node->core, &node->box.state, NULL));
+    is_reading_status = 1;
+    int32_t status = raftcore_node_status(node->core, &node->box.state, NULL);
+    is_reading_status = 0;
+    return leave(node, status);
 }
 
 int32_t rc_advance(rc_node ref)
@@ -395,7 +403,10 @@ int32_t rc_storage_response(rc_node ref, uint64_t number)
 int32_t rc_details(rc_node ref, raftcore_details **out)
 {
     struct node *node = of(ref);
-    return leave(node, raftcore_node_details(node->core, out, &node->box.error));
+    is_reading_status = 1;
+    int32_t status = raftcore_node_details(node->core, out, &node->box.error);
+    is_reading_status = 0;
+    return leave(node, status);
 }
 
 /* ---- a storage written in Go ---- */
@@ -419,6 +430,7 @@ static raftcore_status term(void *user_data, uint64_t index, uint64_t *out, raft
 
 static raftcore_status first_index(void *user_data, uint64_t *out, raftcore_error *error)
 {
+    if (is_reading_status) return RAFTCORE_ERR_UNAVAILABLE;
     return raftcoreGoFirstIndex((uint64_t)(uintptr_t)user_data, out, error);
 }
 
