@@ -33,6 +33,19 @@ func (rn *RawNode) cannotContinue(err error) {
 	}
 }
 
+// failedUpTo translates the error of a call that needs the log up to index. If the log ends
+// earlier, the replacement panics as etcd's raft does, because its callers may ignore the error.
+func (ms *MemoryStorage) failedUpTo(index uint64, err error) error {
+	err = translate(err)
+	if isReplacement && err != nil && err != ErrCompacted {
+		if last, failed := ms.LastIndex(); failed == nil && index > last {
+			getLogger().Panicf("the log ends at index %d, but the call needs entry %d: %v", last,
+				index, err)
+		}
+	}
+	return err
+}
+
 // translate converts an error from the C library's node to this package's error type.
 func (rn *RawNode) translate(err error) error {
 	err = withCause(translate(err), rn.node.LastStorageFailure())

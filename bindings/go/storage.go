@@ -118,7 +118,7 @@ func (ms *MemoryStorage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
 	}
 	entries, err := s.Entries(lo, hi, maxSize)
 	if err != nil || len(entries) > 0 {
-		return entries, translate(err)
+		return entries, ms.failedUpTo(max(hi, 1)-1, err)
 	}
 	first, err := s.FirstIndex()
 	if err != nil {
@@ -239,7 +239,7 @@ func (ms *MemoryStorage) CreateSnapshot(i uint64, cs *pb.ConfState, data []byte)
 	}
 	snap, err := s.CreateSnapshot(i, cs, data)
 	if err != nil {
-		return nil, translate(err)
+		return nil, ms.failedUpTo(i, err)
 	}
 	if cs == nil && ms.members != nil && ms.members.Equivalent(snap.Metadata.ConfState) == nil {
 		cs = ms.members
@@ -259,7 +259,7 @@ func (ms *MemoryStorage) Compact(compactIndex uint64) error {
 	if err != nil {
 		return err
 	}
-	return translate(s.Compact(compactIndex))
+	return ms.failedUpTo(compactIndex, s.Compact(compactIndex))
 }
 
 // Append appends consecutive entries, replacing any existing entries at or after the first new
@@ -275,7 +275,7 @@ func (ms *MemoryStorage) Append(entries []*pb.Entry) error {
 	if err != nil {
 		return err
 	}
-	return translate(s.Append(entries))
+	return ms.failedUpTo(max(entries[0].GetIndex(), 1)-1, s.Append(entries))
 }
 
 // handing returns the node that uses this storage if that node has an outstanding Ready, and nil

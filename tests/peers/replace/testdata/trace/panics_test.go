@@ -80,6 +80,20 @@ func TestPanics(t *testing.T) {
 			c.Storage = compacted{storage}
 			raft.RestartNode(c)
 		}))
+		for index := range uint64(4) {
+			panicsAt := func(act func(s *raft.MemoryStorage)) bool {
+				s := raft.NewMemoryStorage()
+				check(s.Append([]entry{newEntry(1, 1, pb.EntryNormal, nil)}))
+				return panics(func() { act(s) })
+			}
+			next := []entry{newEntry(index, 1, pb.EntryNormal, nil)}
+			show("Append at", index, panicsAt(func(s *raft.MemoryStorage) { _ = s.Append(next) }))
+			show("Compact", index, panicsAt(func(s *raft.MemoryStorage) { _ = s.Compact(index) }))
+			show("CreateSnapshot", index,
+				panicsAt(func(s *raft.MemoryStorage) { _, _ = s.CreateSnapshot(index, nil, nil) }))
+			show("Entries before", index+1,
+				panicsAt(func(s *raft.MemoryStorage) { _, _ = s.Entries(1, index+1, 0) }))
+		}
 		show("no peers", panics(func() { raft.StartNode(emptyMember(), nil) }))
 		show("a bad configuration", panics(func() { _, _ = raft.NewRawNode(&raft.Config{}) }),
 			panics(func() { raft.RestartNode(&raft.Config{ID: 1}) }))

@@ -9,10 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// storageCalls calls every method of a MemoryStorage.
-//
-// Differs from etcd's raft: its MemoryStorage panics on an index beyond the end of the log.
-// raftcore's does not. So the calls below never ask for such an index.
+// storageCalls calls every method of a MemoryStorage. TestPanics has the indexes beyond the log.
 func storageCalls(r *rand.Rand) {
 	s := raft.NewMemoryStorage()
 	if r.IntN(2) == 0 {
