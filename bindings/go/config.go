@@ -22,7 +22,8 @@ type Config struct {
 	// Storage is where the node reads its log.
 	Storage Storage
 	// Applied is the index of the last entry that the application has applied. Set it when
-	// restarting a node.
+	// restarting a node. As in etcd's raft, zero means the index before the storage's first entry:
+	// the node then hands out all committed entries that the log still has, but no snapshot.
 	Applied uint64
 	// AsyncStorageWrites makes the node send its storage work as messages to the application's
 	// append and apply threads. Their responses take the place of Advance.
@@ -145,6 +146,16 @@ func (c *Config) validate() error {
 	return nil
 }
 
+// appliedIn returns the applied index for the library, which refuses zero on a compacted log. In
+// etcd's raft, zero means the index before the first entry.
+func (c *Config) appliedIn(storage *capi.Storage) (uint64, error) {
+	if c.Applied != 0 {
+		return c.Applied, nil
+	}
+	first, err := storage.FirstIndex()
+	return max(first, 1) - 1, err
+}
+
 func (c *Config) toLibrary() capi.Config {
 	reads := uint64(c.MaxPendingReads)
 	if reads == 0 {
@@ -159,7 +170,7 @@ func (c *Config) toLibrary() capi.Config {
 	}
 	return capi.Config{
 		MembershipIndex: c.membershipIndex(),
-		ID:              c.ID, Seed: c.Seed, Applied: c.Applied, AsyncWrites: c.AsyncStorageWrites,
+		ID:              c.ID, Seed: c.Seed, AsyncWrites: c.AsyncStorageWrites,
 		MaxMessageBytes: c.MaxSizePerMsg, MaxCommittedBytes: c.MaxCommittedSizePerReady,
 		MaxUncommittedBytes: c.MaxUncommittedEntriesSize,
 		MaxInflightMessages: uint64(c.MaxInflightMsgs), MaxInflightBytes: c.MaxInflightBytes,

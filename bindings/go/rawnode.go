@@ -63,7 +63,11 @@ func NewRawNode(config *Config) (*RawNode, error) {
 	if _, isDefault := config.Logger.(*DefaultLogger); isDefault {
 		level = capi.LevelInfo
 	}
-	node, err := capi.NewNode(config.toLibrary(), storage, logTo(config.Logger), level)
+	var node *capi.Node
+	settings := config.toLibrary()
+	if settings.Applied, err = config.appliedIn(storage); err == nil {
+		node, err = capi.NewNode(settings, storage, logTo(config.Logger), level)
+	}
 	if err != nil {
 		return nil, cannotStart(withCause(translateStored(err), storage.LastFailure()))
 	}

@@ -77,3 +77,21 @@ func TestSnapshotCreatedWithoutAConfStateIncludesTheLogsMembershipChanges(t *tes
 		}
 	}
 }
+
+func TestRestartWithoutAppliedBeginsAtTheFirstEntryOfACompactedLog(t *testing.T) {
+	memory := NewMemoryStorage()
+	must(t, memory.ApplySnapshot(snapshotAt(5, 1, 1)))
+	must(t, memory.Append([]*pb.Entry{entry(6, 1, "a")}))
+	must(t, memory.SetHardState(&pb.HardState{Term: ref(uint64(1)), Commit: ref(uint64(6))}))
+	for _, storage := range []Storage{memory, &wrapped{MemoryStorage: memory}} {
+		c := testConfig(1, storage)
+		node, err := NewRawNode(c)
+		must(t, err)
+		applied, committed := node.BasicStatus().Applied, node.Ready().CommittedEntries
+		node.Close()
+		if applied != 5 || len(committed) != 1 || c.Applied != 0 {
+			t.Errorf("%T: applied %d, committed %v, Config.Applied %d; want 5, entry 6 and 0",
+				storage, applied, committed, c.Applied)
+		}
+	}
+}
