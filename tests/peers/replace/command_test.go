@@ -113,7 +113,7 @@ func TestReplaceIsIdempotentAndUndoRestoresTheProject(t *testing.T) {
 func TestAProjectWithAGoPluginIsReplaced(t *testing.T) {
 	p := newProgram(t, "v3.7.0")
 	// A plugin is a package main without a function main, so it cannot be linked as a program.
-	p.write("plugin/plugin.go", strings.Replace(mainGo, "func main", "func Elect", 1))
+	p.write("plugin/plugin.go", strings.Replace(libraryGo, "package library", "package main", 1))
 	p.write("tests/only_test.go", "package tests\n")
 	p.replace()
 	p.expectToRunOn("raftcore")
@@ -132,7 +132,7 @@ func TestProgressGoesToStandardErrorBeforeEachSlowStep(t *testing.T) {
 compiler
 Resolving the project's dependencies...
 Vendoring...
-Compiling the project, which can take minutes...
+Compiling the packages that import raft...
 compiler
 `, p.read("steps.txt"))
 	expect(t, "the result comes first in "+result, true, strings.HasPrefix(result, upstream))

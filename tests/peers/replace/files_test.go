@@ -5,6 +5,7 @@ package replace
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -145,10 +146,28 @@ func TestOutputPathWithASpaceIsRefusedInAVendoredProject(t *testing.T) {
 	p.expectRefusal("has a space", replacer, "-o", "third party/raft")
 }
 
+const importsRaft = "package broken\n\nimport _ \"" + upstream + "\"\n"
+
+func TestPackagesThatDoNotImportRaftAreNotCompiled(t *testing.T) {
+	p := newProgram(t, "v3.7.0")
+	p.write("broken/broken.go", "package broken\n\nvar _ = missing\n")
+	p.write("indirect/indirect.go", mainGo+"\nvar _ = missing\n")
+	p.replace()
+	p.expectToRunOn("raftcore")
+}
+
+func TestADependencyThatImportsRaftIsCompiled(t *testing.T) {
+	p := newProgram(t, "v3.7.0")
+	p.write("library/library.go", libraryGo+"\nvar _ = raft.Missing\n")
+	said, err := p.command(replacer).CombinedOutput()
+	expect(t, "it fails", true, err != nil)
+	expectText(t, "undefined: raft.Missing", string(said))
+}
+
 func TestAProjectThatFailsToBuildWithRaftcoreStaysUnchanged(t *testing.T) {
 	for _, isVendored := range []bool{false, true} {
 		p := newProgram(t, "v3.7.0")
-		p.write("broken/broken.go", "package broken\n\nvar _ = missing\n")
+		p.write("broken/broken.go", importsRaft+"\nvar _ = missing\n")
 		if isVendored {
 			p.run("go", "mod", "vendor")
 			p.write("vendor/edited.txt", "by hand")
@@ -173,6 +192,8 @@ func TestEachKindOfCompileErrorIsShownAndChangesNoFiles(t *testing.T) {
 		p.write("library/broken/broken.go", "package broken\n\nvar _ = inLibrary\n")
 		p.write("library/imports/imports.go", "package imports\n\nimport _ \"none\"\n")
 		p.write("broken/broken.go", text)
+		clause := regexp.MustCompile(`package \w+`).FindString(text)
+		p.write("broken/raft.go", strings.Replace(importsRaft, "package broken", clause, 1))
 		before := p.digests()
 		said, err := p.command(replacer).CombinedOutput()
 		expect(t, want+": it fails", true, err != nil)

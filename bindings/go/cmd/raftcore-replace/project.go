@@ -142,7 +142,7 @@ func (p *project) relative(folder string) string {
 }
 
 // use adds a replace directive that substitutes raftcore's module for etcd's raft in the project.
-// It then checks that both that module and the project compile.
+// It then checks that both that module and its importers compile.
 func (p *project) use(r *record) error {
 	own, err := p.replaceLines()
 	if err != nil {
@@ -173,12 +173,23 @@ func (p *project) use(r *record) error {
 	})
 }
 
-// compile compiles all packages of the project, without their tests. Unlike `go build`, it links
-// nothing: linking is slow, and fails for a Go plugin, which has no function main.
+// compile compiles the packages of the project and of its dependencies that import raft, without
+// their tests. Only those can notice the replacement, and a whole project can take many minutes.
+// Unlike `go build`, it links nothing: linking is slow, and fails for a Go plugin, which has no
+// function main.
 func (p *project) compile() error {
-	announce("Compiling the project, which can take minutes")
+	announce("Compiling the packages that import raft")
+	const ifImporter = `{{range .Imports}}{{if eq . "` + upstreamPath + `"}}{{$.ImportPath}}` +
+		`{{end}}{{end}}`
+	listed, err := goCommand(p.root, nil, "list", "-e", "-deps", "-buildvcs=false",
+		"-f="+ifImporter, "work")
+	importers := strings.Fields(string(listed))
+	if err != nil || len(importers) == 0 {
+		return err
+	}
 	// The empty template keeps the list of packages out of the error message.
-	if err := p.run("list", "-export", "-buildvcs=false", `-f={{""}}`, "work"); err != nil {
+	args := append([]string{"list", "-export", "-buildvcs=false", `-f={{""}}`}, importers...)
+	if err := p.run(args...); err != nil {
 		return fmt.Errorf("the project does not build with the replacement, so it stays as it "+
 			"was: correct these errors, and run the command again\n%w", err)
 	}
