@@ -22,7 +22,9 @@ fn read(folder: &Folder) -> Vec<(u64, u64, usize)> {
         let (first, last) = (first.expect("a first index"), last.expect("a last index"));
         let entries = storage.entries(first, last.next(), u64::MAX);
         let _ = storage.snapshot();
-        let _ = Node::new(&Config::new(1, 1), storage);
+        let mut config = Config::new(1, 1);
+        config.applied = first.prev();
+        let _ = Node::new(&config, storage);
         (id, last.0, entries.map_or(0, |entries| entries.len()))
     });
     group.collect()

@@ -72,7 +72,11 @@ impl Member {
     pub fn start(id: NodeId, storage: MemoryStorage) -> Result<Self, Error> {
         // The seed makes the members' election timeouts differ. A real program takes a random seed
         // from the operating system; a fixed seed makes each run of this example the same.
-        let config = Config::new(id.get(), id.get());
+        let mut config = Config::new(id.get(), id.get());
+        // The application's state comes from the stored snapshot. After a restart, the node returns
+        // the entries that follow the snapshot, and the application applies them again.
+        let snapshot = raftcore::Storage::snapshot(&storage)?;
+        config.applied = snapshot.index();
         let mut member = Self {
             node: Node::new(&config, storage)?,
             store: BTreeMap::new(),
@@ -82,9 +86,6 @@ impl Member {
             // The standard library has no random number API, so use the hasher's random key.
             next_read: RandomState::new().build_hasher().finish(),
         };
-        // Restore the application's state from the stored snapshot. After a restart, the node
-        // returns the entries that follow the snapshot, and the application applies them again.
-        let snapshot = raftcore::Storage::snapshot(member.node.storage())?;
         if !snapshot.is_empty() {
             member.restore(&snapshot);
         }

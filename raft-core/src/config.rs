@@ -57,8 +57,7 @@ pub struct Config {
     /// application's own stored state, or from the snapshot that the application restored. The node
     /// does not return entries up to this index to be applied again. These entries count as
     /// committed even if the stored hard state has a lower commit index. If `applied` is zero, the
-    /// node returns every entry that is still in the log, including those that the stored snapshot
-    /// covers.
+    /// node returns every entry from index 1 on, and refuses to start on a compacted log.
     pub applied: Index,
     /// Tells a restarting node which membership changes the stored membership already covers. Set
     /// it to the log index of the last change that the application has applied or rejected. Store

@@ -494,6 +494,19 @@ pub enum ConfigError {
         /// The highest applied index that the stored log allows.
         commit: Index,
     },
+    /// `Config::applied` is zero, but the log does not begin at index 1. The node cannot tell
+    /// whether the application has restored its state, or up to which index.
+    #[error(
+        "applied is 0, but the log is compacted up to index {compacted}: {}",
+        describe_missing_applied(*.snapshot)
+    )]
+    #[non_exhaustive]
+    AppliedMissing {
+        /// The index of the last compacted entry.
+        compacted: Index,
+        /// The index of the stored snapshot, if it could be read and covers the compacted entries.
+        snapshot: Option<Index>,
+    },
     /// `membership_index` is outside the stored log, so the membership changes after that index may
     /// have been compacted away.
     #[error(
@@ -527,6 +540,18 @@ pub enum ConfigError {
         /// The log index at which the stored log was found to be invalid.
         at: Index,
     },
+}
+
+/// Returns the advice of [`ConfigError::AppliedMissing`].
+fn describe_missing_applied(snapshot: Option<Index>) -> String {
+    let own = "pass the index of the last entry that the application's state contains";
+    match snapshot {
+        Some(index) => format!(
+            "restore the stored snapshot and pass its index, {index}, as applied. If the \
+             application has stored a newer state, {own}"
+        ),
+        None => own.into(),
+    }
 }
 
 /// The error type of [`Storage`](crate::Storage).

@@ -174,7 +174,7 @@ fn open_log(work: &Work) -> Result<()> {
     let storage = raftcore_log::open(&work.folder, ConfState::with_voters([1]))?;
     let last = storage.last_index()?;
     let mut config = Config::new(1, 42);
-    config.applied = Index(0);
+    config.applied = storage.first_index()?.prev();
     let node = Node::new(&config, storage)?;
     report_open(start.elapsed(), last.0)?;
     drop(node);

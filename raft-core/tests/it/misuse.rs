@@ -124,6 +124,7 @@ fn each_inconsistent_stored_state_is_refused_with_its_own_error() {
         storage.create_snapshot(Index(3), None, "state").unwrap();
         storage.compact(Index(3)).unwrap();
         let mut config = plain_config(1);
+        config.applied = Index(3);
         change(&mut storage, &mut config);
         assert_eq!(refused(&config, storage), Misuse::Config(expected).into());
     };

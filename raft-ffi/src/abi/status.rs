@@ -260,7 +260,8 @@ pub const RAFTCORE_CONFIG_LEASE: i32 = 7;
 pub const RAFTCORE_CONFIG_STORED_MEMBERSHIP: i32 = 8;
 /// Detail of RAFTCORE_ERR_CONFIG: the stored commit index is outside the stored log.
 pub const RAFTCORE_CONFIG_STORED_COMMIT: i32 = 9;
-/// Detail of RAFTCORE_ERR_CONFIG: raftcore_config.applied is outside the stored log.
+/// Detail of RAFTCORE_ERR_CONFIG: raftcore_config.applied is outside the stored log, or is zero
+/// although the log is compacted.
 pub const RAFTCORE_CONFIG_APPLIED: i32 = 10;
 /// Detail of RAFTCORE_ERR_CONFIG: the stored log has a gap, or its terms decrease.
 pub const RAFTCORE_CONFIG_STORED_LOG: i32 = 11;
@@ -369,7 +370,7 @@ const fn of_config(error: &ConfigError) -> i32 {
         ConfigError::LeaseWithoutCheckQuorum => RAFTCORE_CONFIG_LEASE,
         ConfigError::StoredMembership(_) => RAFTCORE_CONFIG_STORED_MEMBERSHIP,
         ConfigError::StoredCommit { .. } => RAFTCORE_CONFIG_STORED_COMMIT,
-        ConfigError::Applied { .. } => RAFTCORE_CONFIG_APPLIED,
+        ConfigError::Applied { .. } | ConfigError::AppliedMissing { .. } => RAFTCORE_CONFIG_APPLIED,
         ConfigError::StoredLog { .. } => RAFTCORE_CONFIG_STORED_LOG,
         ConfigError::MembershipIndex { .. } => RAFTCORE_CONFIG_MEMBERSHIP_INDEX,
         ConfigError::MembershipOutdated { .. } => RAFTCORE_CONFIG_MEMBERSHIP_OUTDATED,

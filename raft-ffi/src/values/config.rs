@@ -48,8 +48,8 @@ pub struct raftcore_config {
     /// At a restart: the index of the last entry that the application has already applied, either
     /// in its own durable state or through the snapshot that it restored. Entries up to this index
     /// are not returned again, and count as committed even if the stored commit index is lower.
-    /// Default 0: the application gets every entry that is still in the log, including entries that
-    /// the stored snapshot contains. See also membership_index.
+    /// Default 0: the application gets every entry from index 1 on, and a compacted log is refused
+    /// with RAFTCORE_CONFIG_APPLIED. See also membership_index.
     pub applied: u64,
     /// The maximum size in bytes of the entries in one append message; at least one entry is always
     /// sent. Zero: one entry per message. Default 1 MiB.

@@ -98,7 +98,12 @@ impl Member {
         let mut config = plain_config(id);
         change(&mut config);
         let (synced, _) = storage.initial_state().expect("a hard state");
-        let node = Node::new(&config, FaultyStorage::new(storage)).expect("a good configuration");
+        // Unless the test names an applied index, the state contains the compacted entries.
+        let mut start = config.clone();
+        if start.applied == Index::ZERO {
+            start.applied = storage.first_index().expect("a first index").prev();
+        }
+        let node = Node::new(&start, FaultyStorage::new(storage)).expect("a good configuration");
         Self {
             node,
             config,

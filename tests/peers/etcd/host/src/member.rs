@@ -115,6 +115,10 @@ impl Member {
             let id = node_id(input.u64()?)?;
             Ok(Peer { id, context: input.bytes()? })
         })?;
+        // The driver restores the snapshot, and passes an applied index only for a newer state.
+        if config.applied == Index::ZERO {
+            config.applied = snapshot.index();
+        }
         let mut memory = MemoryStorage::new();
         if !snapshot.is_empty() {
             memory.apply_snapshot(snapshot)?;
