@@ -32,6 +32,9 @@ pub(crate) struct Core<S> {
     pub(crate) founding: Founding,
     /// The highest index that this node has acknowledged to the leader of the current term.
     pub(crate) acknowledged: Index,
+    /// The highest index that this node has acknowledged and then lost, as a leader's heartbeat has
+    /// shown. It is not stored, so a restart forgets it.
+    pub(crate) lost: Index,
     /// `membership` already contains all membership changes up to this index, because the
     /// membership was loaded from a restored snapshot or from the storage.
     pub(crate) restored: Index,
@@ -83,6 +86,7 @@ impl<S: Storage> Core<S> {
             membership,
             founding: Founding::default(),
             acknowledged: Index::ZERO,
+            lost: Index::ZERO,
             restored: Index::ZERO,
             election_elapsed: 0,
             since_leader: u32::MAX,

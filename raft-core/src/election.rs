@@ -40,6 +40,12 @@ impl<S: Storage> Core<S> {
         self.settings.keeps_leases() && self.since_leader < self.settings.election_timeout_ticks
     }
 
+    /// Whether this node is known to lack committed entries that it has acknowledged. Its vote
+    /// could then elect a leader without them (paper, section 5.4.1).
+    fn has_lost_entries(&self) -> bool {
+        self.lost > self.log.committed()
+    }
+
     /// Sends the response to a vote or pre-vote request.
     pub(crate) fn answer_vote(&mut self, to: NodeId, term: Term, rejected: bool, pre_vote: bool) {
         let response = VoteResponse { rejected, committed: self.commit_point() };
@@ -104,6 +110,8 @@ impl<S: Storage> Raft<S> {
         } else if self.core.founding.joiner().is_some_and(Joiner::is_unsure) {
             self.core.emit(|| Event::MembershipUnknown);
             return Ok(());
+        } else if self.core.has_lost_entries() {
+            Some("this node has lost entries that it had acknowledged")
         } else if self.core.founding.is_mixed() {
             Some("this node's bootstrap does not match the log of its group")
         } else if campaign != Campaign::Transfer && self.core.is_bound_by_lease() {
@@ -181,7 +189,7 @@ impl<S: Storage> Raft<S> {
         let may_vote = (core.vote().is_none() && core.leader().is_none() && !is_bound)
             || core.vote() == Some(from)
             || (is_pre_vote && term > core.term());
-        let granted = may_vote && request.last >= core.log.last();
+        let granted = may_vote && request.last >= core.log.last() && !core.has_lost_entries();
         if granted && !is_pre_vote {
             core.election_elapsed = 0;
             core.vote_for(from);

@@ -9,8 +9,9 @@
 //! | [`Error::Storage`] | the storage | fix the storage and call again |
 //! | [`Error::Faulted`] | the storage or a bug in raftcore | create a new node from the stored state |
 //!
-//! A failed call leaves the node unchanged, unless the error is `Faulted`. Errors carry the
-//! expected and actual values as fields, so that an application can act on them.
+//! A failed call leaves the node unchanged, unless the error is `Faulted`; `Node` lists the
+//! exceptions. Errors carry the expected and actual values as fields, so that an application can
+//! act on them.
 
 use std::error::Error as StdError;
 use std::mem;
@@ -124,10 +125,12 @@ pub enum Refusal {
     },
     /// A heartbeat's commit index is beyond this node's last index. Unless the message is forged,
     /// this member has lost its disk and must rejoin under a new id. The heartbeat still resets the
-    /// election timer.
+    /// election timer, and the node neither votes nor campaigns until it has committed that index.
+    /// A restart forgets that.
     #[error(
         "the heartbeat's commit index {commit} is beyond the last index {last}: if this member \
-         has lost its disk, it must rejoin under a new id"
+         has lost its disk, it must rejoin under a new id. It does not vote until it has committed \
+         that index; do not restart it under this id, because a restart forgets that"
     )]
     CommitBeyondLog {
         /// The heartbeat's commit index.

@@ -53,9 +53,9 @@ const MAX_PAYLOAD_BYTES: usize = (i32::MAX as usize) - (1 << 16);
 ///
 /// No call panics. A call that returns an error leaves the node unchanged, with three exceptions. A
 /// message with a higher term still raises the node's term. A heartbeat whose commit index is
-/// beyond the log still resets the election timer. And the node remembers a mismatch between its
-/// bootstrap and the leader's log ([`Refusal::MixedFounding`]). Only [`Error::Faulted`] stops the
-/// node.
+/// beyond the log still resets the election timer, and keeps the node out of elections
+/// ([`Refusal::CommitBeyondLog`]). And the node remembers a mismatch between its bootstrap and the
+/// leader's log ([`Refusal::MixedFounding`]). Only [`Error::Faulted`] stops the node.
 pub struct Node<S: Storage> {
     raft: Raft<S>,
     fault: Option<Box<Fault>>,

@@ -102,7 +102,7 @@ impl<S: Storage> Raft<S> {
     /// Handles a heartbeat and adopts its commit index. If that index is beyond this node's log,
     /// the heartbeat is refused, but it still resets the election timer. Such an index means that
     /// this node has lost entries, because a leader never sends a commit index above the member's
-    /// match index.
+    /// match index. The node then takes no part in elections until it has committed that index.
     pub(crate) fn on_heartbeat(
         &mut self,
         from: NodeId,
@@ -117,6 +117,7 @@ impl<S: Storage> Raft<S> {
         let core = &mut self.core;
         let last = core.log.last_index();
         if commit > last {
+            core.lost = core.lost.max(commit);
             core.emit(|| Event::CommitBeyondLog { commit, last });
             return Err(Refusal::CommitBeyondLog { commit, last });
         }

@@ -6,7 +6,7 @@
 //!    and a message with a lower term is ignored.
 //! 3. The handler for the message's kind validates the content and acts on it.
 //!
-//! A refused message changes nothing, except that a higher term is still adopted.
+//! A refused message changes nothing, with the exceptions that `Node` lists.
 
 use crate::error::{Error, Refusal};
 use crate::ids::{Index, LIMIT, NodeId, Term};

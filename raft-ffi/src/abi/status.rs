@@ -195,7 +195,8 @@ pub const RAFTCORE_REFUSAL_TERM_ABOVE_MESSAGE: i32 = 12;
 /// has committed.
 pub const RAFTCORE_REFUSAL_CONFLICT_WITH_COMMITTED: i32 = 13;
 /// Detail of RAFTCORE_ERR_REFUSED: a heartbeat's commit index is beyond this node's log. The usual
-/// cause is that this member lost its disk: it must rejoin under a new id.
+/// cause is that this member lost its disk: it must rejoin under a new id. The node neither votes
+/// nor campaigns until it has committed that index, or restarts.
 pub const RAFTCORE_REFUSAL_COMMIT_BEYOND_LOG: i32 = 14;
 /// Detail of RAFTCORE_ERR_REFUSED: an index is implausibly large.
 pub const RAFTCORE_REFUSAL_INDEX_LIMIT: i32 = 15;
