@@ -400,6 +400,13 @@ pub enum Misuse {
         /// The storage's first index.
         first: Index,
     },
+    /// `advance` was called with a Ready that has `must_sync`, but the durable log has not synced
+    /// it, or lacks its hard state.
+    #[error(
+        "the Ready has must_sync, but is not durable: persist all of it, or write it and sync the \
+         folder, before advance"
+    )]
+    NotSynced,
     /// The call does not match this node's `async_storage_writes` setting. With asynchronous
     /// storage writes, storage responses replace `advance`.
     #[error("the call does not match this node's async_storage_writes setting")]

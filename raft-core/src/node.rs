@@ -521,11 +521,11 @@ impl<S: Storage> Node<S> {
     ///
     /// # Errors
     /// Fails with [`Misuse::StaleReady`] if `ready` is not the outstanding Ready, and with
-    /// [`Misuse::AsyncStorageWrites`] if the node uses asynchronous storage writes. Three further
+    /// [`Misuse::AsyncStorageWrites`] if the node uses asynchronous storage writes. Four further
     /// errors leave the Ready outstanding, so that [`ready`](Self::ready) returns it again.
     /// [`Misuse::NotPersisted`] and [`Misuse::SnapshotNotPersisted`] mean that the Ready's entries
-    /// or snapshot are not in the storage. [`Error::Storage`] means that the storage could not be
-    /// checked.
+    /// or snapshot are not in the storage, and [`Misuse::NotSynced`] that the durable log has not
+    /// synced it. [`Error::Storage`] means that the storage could not be checked.
     pub fn advance(&mut self, ready: Ready) -> Result<(), Error> {
         self.check_fault()?;
         if self.is_async() {
@@ -534,7 +534,7 @@ impl<S: Storage> Node<S> {
         if self.ready_state == ReadyState::Free || ready.number != self.ready_count {
             return Err(Misuse::StaleReady.into());
         }
-        if let Err(error) = self.check_persisted() {
+        if let Err(error) = self.check_persisted(&ready) {
             self.outstanding.returned = Some(ready);
             self.ready_state = ReadyState::Returned;
             return Err(error);

@@ -121,6 +121,9 @@ pub(crate) struct Group {
     /// The Raft node that uses this storage knows the group's membership only from this log index
     /// on. Not persisted.
     pub(crate) members_known_from: Index,
+    /// The address that a sync must reach to cover the entries, the hard state and the received
+    /// snapshot that were written last. Not persisted.
+    pub(crate) written_address: u64,
     pub(crate) snapshot: Option<StoredSnapshot>,
     /// Whether the next snapshot can be small, however large the stored one is. Not persisted.
     pub(crate) stores_stubs: bool,

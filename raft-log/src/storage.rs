@@ -231,6 +231,7 @@ impl GroupStorage {
         check_index(self.id, work.hard_state.unwrap_or_default().commit)?;
         state.make_room(self.id, size)?;
 
+        let has_raft_state = snapshot.is_some() || !entries.is_empty() || hard_state.is_some();
         if let Some(stored) = snapshot {
             state.write_snapshot(self.id, stored, true);
         }
@@ -241,6 +242,9 @@ impl GroupStorage {
         for &(key, value) in work.program {
             let value = Bytes::copy_from_slice(value);
             state.write(self.id, Record::Program { key, value });
+        }
+        if has_raft_state {
+            state.group(self.id)?.written_address = state.end_address();
         }
         Ok(())
     }
@@ -634,6 +638,13 @@ impl Storage for GroupStorage {
             group.members_known_from =
                 raftcore::members_known_from(group.members_known_from, membership, &cause);
         }
+    }
+
+    fn is_synced(&self, hard_state: Option<HardState>) -> Result<bool, StorageError> {
+        let mut state = lock(&self.folder.shared.state);
+        let synced = state.synced_address;
+        let group = state.group(self.id)?;
+        Ok(group.written_address <= synced && hard_state.is_none_or(|it| it == group.hard_state))
     }
 
     fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Entries, StorageError> {

@@ -94,6 +94,7 @@ fn misused(py: Python<'_>, misuse: Misuse) -> PyErr {
         | Misuse::StaleReady
         | Misuse::NotPersisted { .. }
         | Misuse::SnapshotNotPersisted { .. }
+        | Misuse::NotSynced
         | Misuse::AsyncStorageWrites
         | Misuse::UnknownStorageResponse => "ReadyOrderError",
         _ => "UsageError",

@@ -562,7 +562,7 @@ impl GroupReader {
         self.folder.release_group(self.id);
     }
 
-    fn read<T>(
+    pub(crate) fn read<T>(
         &self,
         act: impl FnOnce(&GroupStorage) -> Result<T, StorageError>,
     ) -> Result<T, StorageError> {

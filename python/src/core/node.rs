@@ -520,8 +520,8 @@ impl RawNode {
     }
 
     /// Reports that this Ready is fully processed. Raises ReadyOrderError if it is not the
-    /// outstanding Ready, or if its entries are not in the storage. In the second case, persist the
-    /// entries and call again.
+    /// outstanding Ready. It also raises that if the Ready's entries are not in the storage, or if
+    /// a DurableStorage still has to sync it: then persist or sync it, and call again.
     fn advance(&self, py: Python<'_>, ready: &Bound<'_, Ready>) -> PyResult<()> {
         let ready = ready.get();
         self.with(py, |state| {

@@ -34,13 +34,13 @@ pub(crate) struct Contents {
 }
 
 impl Contents {
-    /// Moves the fields out of the core's Ready, leaving only its sequence number. The result is
+    /// Moves the fields out of the core's Ready, leaving only what `advance` checks. The result is
     /// boxed, because it is moved several times.
     pub(crate) fn take(ready: &mut raftcore::Ready) -> Box<Self> {
         Box::new(Self {
             number: ready.number(),
             soft_state: ready.soft_state.take(),
-            hard_state: ready.hard_state.take(),
+            hard_state: ready.hard_state,
             read_states: std::mem::take(&mut ready.read_states),
             entries: std::mem::take(&mut ready.entries),
             snapshot: ready.snapshot.take(),

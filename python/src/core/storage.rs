@@ -386,6 +386,10 @@ impl Storage for Backend {
         }
     }
 
+    fn is_synced(&self, hard_state: Option<HardState>) -> Result<bool, StorageError> {
+        self.durable().map_or(Ok(true), |reader| reader.read(|log| log.is_synced(hard_state)))
+    }
+
     fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Entries, StorageError> {
         match self {
             Self::Memory(memory) => memory.lock().entries(low, high, max_bytes),

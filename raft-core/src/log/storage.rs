@@ -63,6 +63,13 @@ pub trait Storage {
         None
     }
 
+    /// For the durable log, which also returns what it has only buffered: whether all Readies that
+    /// it was given are durable, and have left it with `hard_state` if that is set.
+    #[doc(hidden)]
+    fn is_synced(&self, _hard_state: Option<HardState>) -> Result<bool, StorageError> {
+        Ok(true)
+    }
+
     /// The entries in `[low, high)`, limited to an encoded size of `max_bytes` but at least one
     /// entry.
     ///

@@ -160,8 +160,17 @@ impl<S: Storage> Node<S> {
         Ok(())
     }
 
+    /// Checks that the outstanding Ready is stored and synced, as far as the storage shows that.
+    pub(super) fn check_persisted(&self, ready: &Ready) -> Result<(), Error> {
+        self.check_written()?;
+        if ready.must_sync && !self.storage().is_synced(ready.hard_state)? {
+            return Err(Misuse::NotSynced.into());
+        }
+        Ok(())
+    }
+
     /// Checks that the storage contains the outstanding Ready's entries and snapshot.
-    pub(super) fn check_persisted(&self) -> Result<(), Error> {
+    fn check_written(&self) -> Result<(), Error> {
         let storage = self.storage();
         if let Some(expected) = self.outstanding.snapshot {
             let first = storage.first_index()?;

@@ -62,8 +62,9 @@ pub const RAFTCORE_ERR_READY_OUTSTANDING: raftcore_status = -305;
 /// The Ready passed to the call is not the outstanding one (taken from the node and not yet
 /// advanced).
 pub const RAFTCORE_ERR_STALE_READY: raftcore_status = -306;
-/// The Ready cannot be advanced, because its entries or snapshot are not in the storage. It stays
-/// outstanding: store them and advance again.
+/// The Ready cannot be advanced, because its entries or snapshot are not in the storage, or
+/// because it has must_sync and its data folder has not synced it. It stays outstanding: store or
+/// sync it, and advance again.
 pub const RAFTCORE_ERR_NOT_PERSISTED: raftcore_status = -307;
 /// A callback called back into the node that is calling it.
 pub const RAFTCORE_ERR_REENTRY: raftcore_status = -308;
@@ -383,7 +384,7 @@ const fn of_misuse(misuse: &Misuse) -> raftcore_status {
     match misuse {
         Misuse::ReadyOutstanding => RAFTCORE_ERR_READY_OUTSTANDING,
         Misuse::StaleReady => RAFTCORE_ERR_STALE_READY,
-        Misuse::NotPersisted { .. } | Misuse::SnapshotNotPersisted { .. } => {
+        Misuse::NotPersisted { .. } | Misuse::SnapshotNotPersisted { .. } | Misuse::NotSynced => {
             RAFTCORE_ERR_NOT_PERSISTED
         }
         Misuse::AsyncStorageWrites => RAFTCORE_ERR_ASYNC_STORAGE_WRITES,

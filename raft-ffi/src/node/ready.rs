@@ -57,9 +57,9 @@ pub unsafe extern "C" fn raftcore_node_ready(
 
 /// Tells the node that the outstanding Ready has been handled completely. After success the Ready's
 /// memory is invalid. Fails with RAFTCORE_ERR_STALE_READY when ready is not the outstanding Ready,
-/// with RAFTCORE_ERR_NOT_PERSISTED when its entries or snapshot are not in the storage, or with the
-/// storage's error when the storage cannot be read. In the last two cases the Ready stays
-/// outstanding and valid.
+/// with RAFTCORE_ERR_NOT_PERSISTED when its entries or snapshot are not in the storage or a data
+/// folder still has to sync it, or with the storage's error when the storage cannot be read. In the
+/// last two cases the Ready stays outstanding and valid.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn raftcore_node_advance(
     node: *mut raftcore_node,

@@ -311,6 +311,10 @@ impl Storage for Held {
         }
     }
 
+    fn is_synced(&self, hard_state: Option<HardState>) -> Result<bool, StorageError> {
+        self.group_log().map_or(Ok(true), |log| log.storage.is_synced(hard_state))
+    }
+
     fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Entries, StorageError> {
         self.read(|m| m.entries(low, high, max_bytes), |log| log.entries(low, high, max_bytes))
     }
