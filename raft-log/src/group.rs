@@ -6,10 +6,13 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
+use std::sync::Weak;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use raftcore::{ConfState, Entries, Entry, HardState, Index, Position, StorageError, Term};
 
+use crate::error::Error;
 use crate::record::{self, Record, RunRecord, StoredSnapshot};
 
 /// Entries within this many bytes of each other form one [`Run`] and are read back together.
@@ -124,6 +127,8 @@ pub(crate) struct Group {
     /// The address that a sync must reach to cover the entries, the hard state and the received
     /// snapshot that were written last. Not persisted.
     pub(crate) written_address: u64,
+    /// The highest index that the application can have applied, while the group has a node.
+    pub(crate) max_applied: Weak<AtomicU64>,
     pub(crate) snapshot: Option<StoredSnapshot>,
     /// Whether the next snapshot can be small, however large the stored one is. Not persisted.
     pub(crate) stores_stubs: bool,
@@ -188,6 +193,12 @@ impl Group {
         if last.is_some_and(|last| self.term(last.index) == Ok(last.term)) {
             self.fetched = entries;
         }
+    }
+
+    /// Refuses a snapshot or a compaction at an index that is certainly not committed.
+    pub(crate) fn check_committed(&self, id: u64, index: Index) -> Result<(), Error> {
+        let max = self.max_applied.upgrade().map_or(u64::MAX, |max| max.load(Ordering::Relaxed));
+        if index.0 > max { Err(Error::not_committed(id, index)) } else { Ok(()) }
     }
 
     pub(crate) fn release_fetched(&mut self) {

@@ -2,6 +2,8 @@
 //! application.
 
 use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use bytes::Bytes;
 use raftcore::{
@@ -346,7 +348,7 @@ impl GroupStorage {
     /// Fails with [`ErrorKind::Refused`] if `index` is already compacted or beyond the log. Fails
     /// with [`ErrorKind::NeedsSnapshot`] if neither the stored snapshot nor the membership from
     /// [`set_conf_state`](Self::set_conf_state) covers `index`, because a restart would then need
-    /// the entries.
+    /// the entries, and with [`ErrorKind::NotCommitted`] if the node has not committed `index`.
     pub fn compact(&self, index: Index) -> Result<(), Error> {
         self.with_state(|state| {
             let group = state.group(self.id)?;
@@ -358,6 +360,7 @@ impl GroupStorage {
             if index > known {
                 return Err(Error::needs_snapshot(self.id, index, known));
             }
+            group.check_committed(self.id, index)?;
             let base = Position { term, index };
             let last = group.last;
             state.make_room(self.id, WriteSize::FIXED)?;
@@ -376,7 +379,8 @@ impl GroupStorage {
     ///
     /// # Errors
     /// Fails with [`ErrorKind::Refused`] if the stored snapshot is at `index` or later, or if the
-    /// log has no entry at `index`. Fails with [`ErrorKind::Full`] if the disk is full.
+    /// log has no entry at `index`. Fails with [`ErrorKind::NotCommitted`] if the group's node has
+    /// not committed `index`, and with [`ErrorKind::Full`] if the disk is full.
     pub fn create_snapshot(
         &self,
         index: Index,
@@ -519,6 +523,7 @@ impl GroupStorage {
 
     fn store_own_snapshot(&self, snapshot: &Snapshot, may_be_as_old: bool) -> Result<(), Error> {
         self.adopt(snapshot, may_be_as_old, |state, stored| {
+            state.group(self.id)?.check_committed(self.id, stored.position.index)?;
             let replacing = record::membership_bytes(&stored.conf_state);
             state.make_room(self.id, WriteSize { replacing, ..WriteSize::default() })?;
             state.write_snapshot(self.id, stored, false);
@@ -645,6 +650,15 @@ impl Storage for GroupStorage {
         let synced = state.synced_address;
         let group = state.group(self.id)?;
         Ok(group.written_address <= synced && hard_state.is_none_or(|it| it == group.hard_state))
+    }
+
+    fn watch_commit(&self) -> Option<Arc<AtomicU64>> {
+        let mut state = lock(&self.folder.shared.state);
+        let group = state.group(self.id).ok()?;
+        // An earlier node may have committed any stored entry, without storing that commit index.
+        let watch = Arc::new(AtomicU64::new(group.last.0));
+        group.max_applied = Arc::downgrade(&watch);
+        Some(watch)
     }
 
     fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Entries, StorageError> {

@@ -1,7 +1,7 @@
 //! The storage backends of a node: `MemoryStorage`, the durable log, or a Python object.
 
 use std::ops::RangeInclusive;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use pyo3::exceptions::PyTypeError;
@@ -388,6 +388,10 @@ impl Storage for Backend {
 
     fn is_synced(&self, hard_state: Option<HardState>) -> Result<bool, StorageError> {
         self.durable().map_or(Ok(true), |reader| reader.read(|log| log.is_synced(hard_state)))
+    }
+
+    fn watch_commit(&self) -> Option<Arc<AtomicU64>> {
+        self.durable()?.read(|log| Ok(log.watch_commit())).ok()?
     }
 
     fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Entries, StorageError> {

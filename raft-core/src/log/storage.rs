@@ -1,6 +1,8 @@
 //! The trait through which the core reads the application's log.
 
 use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use crate::entry::Entries;
 use crate::error::StorageError;
@@ -68,6 +70,13 @@ pub trait Storage {
     #[doc(hidden)]
     fn is_synced(&self, _hard_state: Option<HardState>) -> Result<bool, StorageError> {
         Ok(true)
+    }
+
+    /// For the durable log: returns a number that the starting node raises to each new commit
+    /// index. The stored commit index can be far behind that.
+    #[doc(hidden)]
+    fn watch_commit(&self) -> Option<Arc<AtomicU64>> {
+        None
     }
 
     /// The entries in `[low, high)`, limited to an encoded size of `max_bytes` but at least one

@@ -5,7 +5,7 @@
 use std::cell::UnsafeCell;
 use std::ops::{Deref, DerefMut, RangeInclusive};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::{Mutex, MutexGuard, ReentrantMutex};
 use raftcore::{
@@ -313,6 +313,10 @@ impl Storage for Held {
 
     fn is_synced(&self, hard_state: Option<HardState>) -> Result<bool, StorageError> {
         self.group_log().map_or(Ok(true), |log| log.storage.is_synced(hard_state))
+    }
+
+    fn watch_commit(&self) -> Option<Arc<AtomicU64>> {
+        self.group_log()?.storage.watch_commit()
     }
 
     fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Entries, StorageError> {
