@@ -65,11 +65,11 @@ pub(crate) struct Core<S> {
     observer: Option<Box<ObserverSlot>>,
 }
 
-/// Holds the event observer. An event may occur while the node starts, before any observer is set.
-/// The slot then holds that event until the first observer is set.
+/// Holds the event observer. Events may occur while the node starts, before any observer is set.
+/// The slot then holds those events until the first observer is set.
 enum ObserverSlot {
     Set(Observer),
-    Awaited(Box<Event>),
+    Awaited(Vec<Event>),
 }
 
 impl<S: Storage> Core<S> {
@@ -313,10 +313,10 @@ impl<S: Storage> Core<S> {
         }
     }
 
-    /// Stores an event that occurred while the node started, so that the first observer receives it
-    /// later.
-    pub(crate) fn keep_for_observer(&mut self, event: Event) {
-        self.observer = Some(Box::new(ObserverSlot::Awaited(Box::new(event))));
+    /// Stores the events that occurred while the node started, so that the first observer receives
+    /// them later.
+    pub(crate) fn keep_for_observer(&mut self, events: Vec<Event>) {
+        self.observer = (!events.is_empty()).then(|| Box::new(ObserverSlot::Awaited(events)));
     }
 
     pub(crate) fn set_observer(&mut self, observer: Option<Observer>) {
@@ -324,8 +324,8 @@ impl<S: Storage> Core<S> {
             self.observer.take_if(|slot| matches!(**slot, ObserverSlot::Set(_)));
             return;
         };
-        if let Some(ObserverSlot::Awaited(event)) = self.observer.as_deref() {
-            observer(event);
+        if let Some(ObserverSlot::Awaited(events)) = self.observer.as_deref() {
+            events.iter().for_each(&mut observer);
         }
         self.observer = Some(Box::new(ObserverSlot::Set(observer)));
     }

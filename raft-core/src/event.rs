@@ -206,6 +206,14 @@ pub enum Event {
         /// The leader's membership, as text.
         leaders: String,
     },
+    /// The node has started on a storage that has entries, but no hard state. The application
+    /// probably does not store or load it. This is no error, because a crash during a member's
+    /// first write can leave the same storage.
+    #[non_exhaustive]
+    HardStateMissing {
+        /// The index of the last stored entry.
+        last: Index,
+    },
 }
 
 impl Event {
@@ -241,6 +249,7 @@ impl Event {
             Self::QuorumLost { .. }
             | Self::StorageHangs { .. }
             | Self::MessageRefused { .. }
+            | Self::HardStateMissing { .. }
             | Self::MembershipFromLog { .. }
             | Self::MembershipAssumed { .. }
             | Self::SnapshotMembershipFromLog { .. }
@@ -330,6 +339,7 @@ impl fmt::Display for Event {
             Self::SnapshotMembershipTooNew { index, change } => write_too_new(f, *index, *change),
             Self::MembershipAssumed { index } => write_assumed(f, *index),
             Self::LogLacksFounders { to } => write_lacks_founders(f, to.get()),
+            Self::HardStateMissing { last } => write_hard_state_missing(f, *last),
             Self::MembershipUnknown => f.write_str(MEMBERSHIP_UNKNOWN),
             Self::MembershipDiffers { index, own, leaders } => {
                 write_difference(f, *index, own, leaders)
@@ -378,6 +388,16 @@ fn write_beyond_log(f: &mut fmt::Formatter<'_>, commit: Index, last: Index) -> f
         f,
         "the leader's commit index {commit} is beyond this node's last index {last}: this \
          member may have lost its disk"
+    )
+}
+
+fn write_hard_state_missing(f: &mut fmt::Formatter<'_>, last: Index) -> fmt::Result {
+    write!(
+        f,
+        "the storage has entries up to index {last}, but no hard state. Without its vote, this \
+         node can vote twice in a term. Without its commit index, it does not apply the entries \
+         that name the members, and may never campaign. Store the hard state of each Ready, and \
+         load it at each start. Ignore this if a crash has interrupted this member's first write"
     )
 }
 

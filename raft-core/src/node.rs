@@ -18,6 +18,7 @@ use crate::context::Context;
 use crate::core::{Core, Observer};
 use crate::entry::{Entry, EntryKind};
 use crate::error::{ConfigError, Error, Fault, Misuse, Refusal};
+use crate::event::Event;
 use crate::founding::{BOOTSTRAP_TERM, Founding};
 use crate::ids::{Index, NodeId, Position, Term};
 use crate::log::{Log, Storage};
@@ -112,9 +113,10 @@ impl<S: Storage> Node<S> {
         let mut core = Core::new(settings, config.seed, log, start.membership);
         core.founding = founding;
         core.recover(&hard_state);
-        if let Some(warning) = start.warning {
-            core.keep_for_observer(warning);
-        }
+        let last = core.log.last_index();
+        let lacks_hard_state = hard_state.is_empty() && last > core.log.base();
+        let missing = lacks_hard_state.then_some(Event::HardStateMissing { last });
+        core.keep_for_observer(missing.into_iter().chain(start.warning).collect());
         // The starting membership already includes the changes up to `start.index`. A later Ready
         // may still return some of those changes as committed entries. Record the index, so that
         // they do not take effect twice.
