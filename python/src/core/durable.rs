@@ -16,6 +16,7 @@ use super::memberships::Memberships;
 use super::ready::{Ready, StorageAppend};
 use super::snapshot::Snapshot;
 use super::values;
+use super::write_order::{WriteOrder, id_of};
 use super::{entry, snapshot_file};
 use crate::common::buffer::Blob;
 use crate::common::errors::exception;
@@ -62,10 +63,10 @@ impl DurableStorage {
 
     /// Reserves the group's storage for one node, and returns the `Storage` that the node will read
     /// from. Returns `None` if another node uses that storage.
-    pub(crate) fn take(&self) -> PyResult<Option<Arc<GroupReader>>> {
+    pub(crate) fn take(&self, node: u64) -> PyResult<Option<Arc<GroupReader>>> {
         self.folder.check_process()?;
         let folder = Arc::clone(&self.folder);
-        Ok(folder.take_group(self.id).then(|| {
+        Ok(folder.with_order(self.id, |order| order.take(node)).then(|| {
             let (waits, lacks) = (AtomicBool::new(false), AtomicBool::new(false));
             let memberships = Arc::clone(&self.memberships);
             Arc::new(GroupReader { folder, id: self.id, waits, lacks, memberships })
@@ -105,6 +106,21 @@ impl DurableStorage {
         })?;
         warn_of_storage(py, warning);
         Ok((position, members))
+    }
+
+    /// Writes a `Ready` or a `StorageAppend`, unless it is out of order.
+    fn write_in_order(
+        &self,
+        what: &Bound<'_, PyAny>,
+        records: Option<Records>,
+        syncs: bool,
+    ) -> PyResult<()> {
+        self.folder.check_process()?;
+        let id = id_of(what)?;
+        self.folder.with_order(self.id, |order| *order).check(id)?;
+        self.write_ready(what.py(), &to_persist(what)?, records, syncs)?;
+        self.folder.with_order(self.id, |order| order.on_written(id));
+        Ok(())
     }
 
     fn write_ready(
@@ -191,28 +207,19 @@ impl DurableStorage {
     /// `must_sync` is set or there are `records`. `records` are small key-value records of the
     /// application, written atomically with that data. Each replaces the record with the same key,
     /// and an empty value deletes it. Raises FolderError. If the error's reason is FULL, nothing is
-    /// lost: free some disk space and repeat the call with the same Ready.
+    /// lost: free some disk space and repeat the call with the same Ready. Raises ReadyOrderError
+    /// if a later Ready is already stored, or if this one is from another node.
     #[pyo3(signature = (what, *, records=None))]
-    fn persist(
-        &self,
-        py: Python<'_>,
-        what: &Bound<'_, PyAny>,
-        records: Option<Records>,
-    ) -> PyResult<()> {
-        self.write_ready(py, &to_persist(what)?, records, true)
+    fn persist(&self, what: &Bound<'_, PyAny>, records: Option<Records>) -> PyResult<()> {
+        self.write_in_order(what, records, true)
     }
 
     /// Like `persist`, but the data is durable only after the next `StorageFolder.sync`, which
     /// covers all groups. Do not send `messages_after_sync` or a StorageAppend's `replies` before
     /// that.
     #[pyo3(signature = (what, *, records=None))]
-    fn write(
-        &self,
-        py: Python<'_>,
-        what: &Bound<'_, PyAny>,
-        records: Option<Records>,
-    ) -> PyResult<()> {
-        self.write_ready(py, &to_persist(what)?, records, false)
+    fn write(&self, what: &Bound<'_, PyAny>, records: Option<Records>) -> PyResult<()> {
+        self.write_in_order(what, records, false)
     }
 
     /// Returns the key-value records that the application stored with `persist` or `write`.
@@ -469,12 +476,12 @@ impl StorageFolder {
     /// Deletes a group and all its data. The deletion is durable after the next sync. Raises
     /// UsageError if a node is using the group, and FolderError for other failures.
     fn delete_group(&self, py: Python<'_>, id: u64) -> PyResult<()> {
-        if !self.0.take_group(id) {
+        if !self.0.with_order(id, |order| order.take(0)) {
             let text = "a node uses this group: close the node first";
             return Err(exception(py, "UsageError", (text,)));
         }
         let deleted = self.0.run(py, |folder| Ok(folder.delete_group(id)?));
-        self.0.release_group(id);
+        self.0.remove_order(id);
         deleted
     }
 
@@ -560,7 +567,7 @@ impl GroupReader {
 
     /// Releases the group's storage, so that another node can use it.
     pub(crate) fn release(&self) {
-        self.folder.release_group(self.id);
+        self.folder.with_order(self.id, WriteOrder::release);
     }
 
     pub(crate) fn read<T>(

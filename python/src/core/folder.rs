@@ -1,6 +1,6 @@
 //! The open folder of a durable log, which `StorageFolder` and `DurableStorage` share.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -11,6 +11,7 @@ use raftcore_log::{ErrorKind, Folder, Options};
 
 use super::log::log_lines;
 use super::values;
+use super::write_order::WriteOrder;
 use crate::common::errors::{guarded, plain, storage_in};
 use crate::common::fork::{check_process, this_process};
 use crate::common::value::Many;
@@ -23,8 +24,8 @@ pub(crate) struct OpenFolder {
     process: u32,
     /// `None` once the folder is closed.
     folder: Mutex<Option<Folder>>,
-    /// The ids of the groups that a node is using.
-    taken: Mutex<BTreeSet<u64>>,
+    /// For each group: whether a node is using it, and the last Ready that it has got.
+    orders: Mutex<BTreeMap<u64, WriteOrder>>,
     /// Messages for Python's `logging`. They are queued until the current call on the folder
     /// returns, because a logging handler may itself call the folder.
     lines: Arc<Mutex<Vec<(Level, String)>>>,
@@ -44,7 +45,7 @@ impl OpenFolder {
             path,
             process: this_process(),
             folder: Mutex::new(None),
-            taken: Mutex::new(BTreeSet::new()),
+            orders: Mutex::default(),
             lines,
         };
         let path = &opened.path;
@@ -94,13 +95,14 @@ impl OpenFolder {
         result.map_err(|error| storage_in(py, error, &self.path))
     }
 
-    /// Reserves a group's storage for a node. Returns false if another node has reserved it.
-    pub(crate) fn take_group(&self, group: u64) -> bool {
-        lock(&self.taken).insert(group)
+    /// Runs `act` on a group's `WriteOrder`, under a lock. It must not call Python.
+    pub(crate) fn with_order<T>(&self, group: u64, act: impl FnOnce(&mut WriteOrder) -> T) -> T {
+        act(lock(&self.orders).entry(group).or_default())
     }
 
-    pub(crate) fn release_group(&self, group: u64) {
-        lock(&self.taken).remove(&group);
+    /// Forgets a group's `WriteOrder`.
+    pub(crate) fn remove_order(&self, group: u64) {
+        lock(&self.orders).remove(&group);
     }
 
     /// Syncs pending writes, and closes the folder even if the sync fails.

@@ -18,3 +18,4 @@ pub(crate) mod status;
 pub(crate) mod storage;
 pub(crate) mod values;
 mod watch;
+mod write_order;

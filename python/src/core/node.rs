@@ -233,7 +233,8 @@ impl RawNode {
         storage: &Bound<'_, PyAny>,
     ) -> PyResult<Self> {
         let config = &config.get().inner;
-        let backend = Backend::take(storage)?;
+        let serial = SERIAL.fetch_add(1, Ordering::Relaxed);
+        let backend = Backend::take(storage, serial)?;
         let (callbacks, disk) = (backend.callbacks(), backend.durable().cloned());
         let lines = Arc::new(Lines::default());
         let node = guarded(|| {
@@ -249,7 +250,7 @@ impl RawNode {
         lines.forward(py, config.id);
         Ok(Self {
             id: config.id,
-            serial: SERIAL.fetch_add(1, Ordering::Relaxed),
+            serial,
             process: this_process(),
             state: Mutex::new(Some(State { node, outstanding: None })),
             inside: AtomicUsize::new(0),

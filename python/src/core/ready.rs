@@ -15,6 +15,7 @@ use super::entry;
 use super::message::{Message, encode};
 use super::snapshot::Snapshot;
 use super::values;
+use super::write_order::ReadyId;
 use crate::common::lazy::Lazy;
 
 /// The fields of the core's Ready.
@@ -88,6 +89,10 @@ impl Ready {
             outgoing_after_sync: Lazy::new(),
             read_states: Lazy::new(),
         }
+    }
+
+    pub(crate) const fn id(&self) -> ReadyId {
+        ReadyId { node: self.node, number: self.contents.number }
     }
 }
 
@@ -164,7 +169,7 @@ impl Ready {
     /// Only with asynchronous storage writes: work for the append thread.
     #[getter]
     fn append(&self) -> Option<StorageAppend> {
-        self.contents.append.as_ref().map(|work| StorageAppend { inner: work.clone() })
+        self.contents.append.clone().map(|inner| StorageAppend { inner, ready: self.id() })
     }
 
     /// Only with asynchronous storage writes: work for the apply thread.
@@ -235,6 +240,7 @@ fn encoded<'py>(
 #[pyclass(frozen, module = "raftcore")]
 pub(crate) struct StorageAppend {
     pub(crate) inner: raftcore::StorageAppend,
+    pub(crate) ready: ReadyId,
 }
 
 #[pymethods]

@@ -1,7 +1,7 @@
 //! The storage backends of a node: `MemoryStorage`, the durable log, or a Python object.
 
 use std::ops::RangeInclusive;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use pyo3::exceptions::PyTypeError;
@@ -16,6 +16,7 @@ use super::durable::{DurableStorage, GroupReader};
 use super::entry;
 use super::log::warn_of_storage;
 use super::ready::{Ready, StorageAppend};
+use super::write_order::{WriteOrder, id_of};
 use super::{snapshot, values};
 use crate::common::buffer::Blob;
 use crate::common::errors::{Raised, exception, guarded, raise_storage};
@@ -34,13 +35,16 @@ pub(crate) struct MemoryStorage {
 /// The in-memory log, shared by the application and the node.
 pub(crate) struct Shared {
     log: Mutex<raftcore::MemoryStorage>,
-    /// Whether a node is using this log.
-    taken: AtomicBool,
+    order: Mutex<WriteOrder>,
 }
 
 impl Shared {
     fn lock(&self) -> MutexGuard<'_, raftcore::MemoryStorage> {
         self.log.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn order(&self) -> MutexGuard<'_, WriteOrder> {
+        self.order.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -93,20 +97,25 @@ impl MemoryStorage {
         if let Some(entries) = entries {
             log.append(&entry::list(entries)?).map_err(raise_storage)?;
         }
-        let shared = Shared { log: Mutex::new(log), taken: AtomicBool::new(false) };
+        let shared = Shared { log: Mutex::new(log), order: Mutex::default() };
         Ok(Self { shared: Arc::new(shared) })
     }
 
-    /// Writes the snapshot, entries and hard state of a Ready or StorageAppend.
+    /// Writes the snapshot, entries and hard state of a Ready or StorageAppend. Raises
+    /// ReadyOrderError if a later one is already stored, or if it is from another node.
     fn persist(&self, what: &Bound<'_, PyAny>) -> PyResult<()> {
-        if let Ok(ready) = what.cast::<Ready>() {
+        let (id, order) = (id_of(what)?, *self.shared.order());
+        order.check(id)?;
+        let (snapshot, entries, hard_state) = if let Ok(ready) = what.cast::<Ready>() {
             let ready = &ready.get().contents;
-            let (snapshot, hard_state) = (ready.snapshot.as_deref(), ready.hard_state);
-            return self.change(|log| persist(log, snapshot, &ready.entries, hard_state));
-        }
-        let work = &what.cast::<StorageAppend>()?.get().inner;
-        let (snapshot, hard_state) = (work.snapshot.as_deref(), work.hard_state);
-        self.change(|log| persist(log, snapshot, &work.entries, hard_state))
+            (ready.snapshot.as_deref(), &ready.entries, ready.hard_state)
+        } else {
+            let work = &what.cast::<StorageAppend>()?.get().inner;
+            (work.snapshot.as_deref(), &work.entries, work.hard_state)
+        };
+        self.change(|log| persist(log, snapshot, entries, hard_state))?;
+        self.shared.order().on_written(id);
+        Ok(())
     }
 
     /// Appends consecutive entries. Stored entries at or after the index of the first new entry are
@@ -252,18 +261,18 @@ impl Callbacks {
 
 impl Backend {
     /// Selects the backend for the `storage` argument. A `MemoryStorage` or `DurableStorage` is
-    /// marked as in use, so that no other node can take it.
-    pub(crate) fn take(object: &Bound<'_, PyAny>) -> PyResult<Self> {
+    /// reserved for the node with this serial number, so that no other node can take it.
+    pub(crate) fn take(object: &Bound<'_, PyAny>, node: u64) -> PyResult<Self> {
         if let Ok(memory) = object.cast::<MemoryStorage>() {
             let shared = Arc::clone(&memory.get().shared);
-            if shared.taken.swap(true, Ordering::AcqRel) {
+            if !shared.order().take(node) {
                 let text = "this MemoryStorage belongs to another node, which is not closed";
                 return Err(exception(object.py(), "UsageError", (text,)));
             }
             return Ok(Self::Memory(shared));
         }
         if let Ok(durable) = object.cast::<DurableStorage>() {
-            return durable.get().take()?.map(Self::Durable).ok_or_else(|| {
+            return durable.get().take(node)?.map(Self::Durable).ok_or_else(|| {
                 let text = "this DurableStorage belongs to another node, which is not closed";
                 exception(object.py(), "UsageError", (text,))
             });
@@ -301,7 +310,7 @@ impl Backend {
 impl Drop for Backend {
     fn drop(&mut self) {
         match self {
-            Self::Memory(shared) => shared.taken.store(false, Ordering::Release),
+            Self::Memory(shared) => shared.order().release(),
             Self::Durable(reader) => reader.release(),
             Self::Python(_) => {}
         }
