@@ -23,6 +23,7 @@ mod hung_disk;
 mod joining;
 mod lease;
 mod lost_quorum;
+mod lost_state;
 mod many_groups;
 mod membership;
 mod misuse;

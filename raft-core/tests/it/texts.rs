@@ -60,7 +60,8 @@ fn each_refusal_has_its_message() {
         (
             Refusal::CommitBeyondLog { commit: Index(9), last: index },
             "the heartbeat's commit index 9 is beyond the last index 7: if this member has lost \
-             its disk, it must rejoin under a new id",
+             its disk, it must rejoin under a new id. It does not vote until it has committed that \
+             index; do not restart it under this id, because a restart forgets that",
         ),
         (Refusal::IndexLimit(index), "index 7 is too large (the limit is 2^63 - 1)"),
         (Refusal::TermLimit(Term(3)), "term 3 is too large (the limit is 2^63 - 1)"),
@@ -165,6 +166,11 @@ fn each_misuse_error_has_its_message() {
                 Misuse::SnapshotNotPersisted { expected: AT, first: Index(1) },
                 "the snapshot at index 7 of term 2 is not in the storage (first index 1): persist \
                  the Ready before advance",
+            ),
+            (
+                Misuse::NotSynced,
+                "the Ready has must_sync, but is not durable: persist all of it, or write it and \
+                 sync the folder, before advance",
             ),
             (
                 Misuse::AsyncStorageWrites,

@@ -67,6 +67,27 @@ static void applied_entries_survive_a_restart(void)
     cluster_stop(&cluster);
 }
 
+static void unsynced_ready_and_uncommitted_snapshot_are_refused(void)
+{
+    struct cluster cluster = start("mistakes");
+    struct member *only = &cluster.members[0];
+    const raftcore_ready *ready;
+    raftcore_snapshot *made;
+    OK(raftcore_node_propose(only->node, "a", 1, NULL, &error));
+    OK(raftcore_node_ready(only->node, &ready, &error));
+    OK(raftcore_node_write(only->node, ready, NULL, 0, &error));
+    CHECK_STATUS(raftcore_node_advance(only->node, ready, &error), RAFTCORE_ERR_NOT_PERSISTED);
+    CHECK_STATUS(raftcore_storage_create_snapshot(only->storage, only->applied + 1, NULL, "a", 1,
+                                                  &made, &error),
+                 RAFTCORE_ERR_MISUSE);
+    OK(raftcore_node_persist(only->node, ready, &error));
+    OK(raftcore_node_advance(only->node, ready, &error));
+    OK(raftcore_storage_create_snapshot(only->storage, only->applied + 1, NULL, "a", 1, &made,
+                                        &error));
+    raftcore_snapshot_destroy(made);
+    cluster_stop(&cluster);
+}
+
 #ifndef _WIN32
 /* A child process proposes entries and reports each committed one, until it is killed. */
 static void confirmed_entries_survive_a_kill(void)
@@ -291,6 +312,7 @@ static void a_disk_that_fills_up_is_reported(void)
 int main(void)
 {
     applied_entries_survive_a_restart();
+    unsynced_ready_and_uncommitted_snapshot_are_refused();
     many_groups_share_a_sync();
 #ifndef _WIN32
     confirmed_entries_survive_a_kill();

@@ -13,6 +13,7 @@ mod groups;
 mod kills;
 mod leftovers;
 mod limits;
+mod node_mistakes;
 mod open_files;
 mod power_loss;
 mod real_disk;
