@@ -237,8 +237,9 @@ typedef int32_t raftcore_status;
 /// The Ready passed to the call is not the outstanding one (taken from the node and not yet
 /// advanced).
 #define RAFTCORE_ERR_STALE_READY (-306)
-/// The Ready cannot be advanced, because its entries or snapshot are not in the storage. It stays
-/// outstanding: store them and advance again.
+/// The Ready cannot be advanced, because its entries or snapshot are not in the storage, or
+/// because it has must_sync and its data folder has not synced it. It stays outstanding: store or
+/// sync it, and advance again.
 #define RAFTCORE_ERR_NOT_PERSISTED (-307)
 /// A callback called back into the node that is calling it.
 #define RAFTCORE_ERR_REENTRY (-308)
@@ -370,7 +371,8 @@ typedef int32_t raftcore_status;
 /// has committed.
 #define RAFTCORE_REFUSAL_CONFLICT_WITH_COMMITTED 13
 /// Detail of RAFTCORE_ERR_REFUSED: a heartbeat's commit index is beyond this node's log. The usual
-/// cause is that this member lost its disk: it must rejoin under a new id.
+/// cause is that this member lost its disk: it must rejoin under a new id. The node neither votes
+/// nor campaigns until it has committed that index, or restarts.
 #define RAFTCORE_REFUSAL_COMMIT_BEYOND_LOG 14
 /// Detail of RAFTCORE_ERR_REFUSED: an index is implausibly large.
 #define RAFTCORE_REFUSAL_INDEX_LIMIT 15
@@ -435,7 +437,8 @@ typedef int32_t raftcore_status;
 #define RAFTCORE_CONFIG_STORED_MEMBERSHIP 8
 /// Detail of RAFTCORE_ERR_CONFIG: the stored commit index is outside the stored log.
 #define RAFTCORE_CONFIG_STORED_COMMIT 9
-/// Detail of RAFTCORE_ERR_CONFIG: raftcore_config.applied is outside the stored log.
+/// Detail of RAFTCORE_ERR_CONFIG: raftcore_config.applied is outside the stored log, or is zero
+/// although the log is compacted.
 #define RAFTCORE_CONFIG_APPLIED 10
 /// Detail of RAFTCORE_ERR_CONFIG: the stored log has a gap, or its terms decrease.
 #define RAFTCORE_CONFIG_STORED_LOG 11
@@ -962,8 +965,8 @@ typedef struct raftcore_config {
     /// At a restart: the index of the last entry that the application has already applied, either
     /// in its own durable state or through the snapshot that it restored. Entries up to this index
     /// are not returned again, and count as committed even if the stored commit index is lower.
-    /// Default 0: the application gets every entry that is still in the log, including entries that
-    /// the stored snapshot contains. See also membership_index.
+    /// Default 0: the application gets every entry from index 1 on, and a compacted log is refused
+    /// with RAFTCORE_CONFIG_APPLIED. See also membership_index.
     uint64_t applied;
     /// The maximum size in bytes of the entries in one append message; at least one entry is always
     /// sent. Zero: one entry per message. Default 1 MiB.
@@ -2076,9 +2079,9 @@ raftcore_status raftcore_node_ready(raftcore_node *node,
 
 /// Tells the node that the outstanding Ready has been handled completely. After success the Ready's
 /// memory is invalid. Fails with RAFTCORE_ERR_STALE_READY when ready is not the outstanding Ready,
-/// with RAFTCORE_ERR_NOT_PERSISTED when its entries or snapshot are not in the storage, or with the
-/// storage's error when the storage cannot be read. In the last two cases the Ready stays
-/// outstanding and valid.
+/// with RAFTCORE_ERR_NOT_PERSISTED when its entries or snapshot are not in the storage or a data
+/// folder still has to sync it, or with the storage's error when the storage cannot be read. In the
+/// last two cases the Ready stays outstanding and valid.
 raftcore_status raftcore_node_advance(raftcore_node *node,
                                       const raftcore_ready *ready,
                                       raftcore_error *error);
