@@ -197,8 +197,9 @@ uint32_t raftcore_version_number(void);
  * A failed call leaves the node unchanged, with three exceptions. First, a call that fails with
  * -5xx may have changed the node. Second, a message with a higher term ends the node's current
  * term even if the call fails. Third, a heartbeat counts as contact with the leader even if the
- * call fails. Raft requires the second and third. The status codes are stable. Later releases may
- * add codes: handle an unknown code by its hundreds digit.
+ * call fails, and RAFTCORE_REFUSAL_COMMIT_BEYOND_LOG keeps the node out of elections. Raft
+ * requires the second and third. The status codes are stable. Later releases may add codes: handle
+ * an unknown code by its hundreds digit.
  * --------------------------------------------------------------------------------------------- */
 
 /// The result of a call: RAFTCORE_OK or one of the RAFTCORE_ERR_ numbers.
