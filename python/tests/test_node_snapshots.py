@@ -218,28 +218,36 @@ def test_compact_from_another_thread_warns_if_the_node_has_moved_on(caplog):
         assert "`compact` got index 3" in caplog.text
 
 
-@pytest.mark.parametrize(
-    ("compacted", "applied", "restores", "warns"),
-    [
-        (2, 0, False, True),
-        (1, 0, False, True),
-        (0, 0, False, False),
-        (2, 2, False, False),
-        (2, 0, True, False),
-    ],
-)
-def test_a_start_warns_if_the_state_lacks_compacted_entries(
-    compacted, applied, restores, warns, caplog
-):
+def compacted_storage(compacted, data=b"x,x"):
+    """Return a log of three entries with a snapshot at index 2."""
     entries = [raft.Entry(1, i, b"x") for i in (1, 2, 3)]
     storage = raft.MemoryStorage(voters=[1], hard_state=raft.HardState(1, 1, 3), entries=entries)
-    storage.create_snapshot(2, b"x,x")
+    storage.create_snapshot(2, data)
     if compacted:
         storage.compact(compacted)
+    return storage
+
+
+@pytest.mark.parametrize(("compacted", "data"), [(2, b"x,x"), (1, b"x,x"), (1, b"")])
+def test_a_start_is_refused_if_the_state_lacks_compacted_entries(compacted, data):
+    storage = compacted_storage(compacted, data)
+    with pytest.raises(raft.ConfigError, match="pass its index, 2, as applied"):
+        raft_threading.Node(raft.Config(id=1), storage=storage, apply=len_of_data).start()
+
+
+@pytest.mark.parametrize(
+    ("compacted", "applied", "restores"), [(0, 0, False), (2, 2, False), (2, 0, True), (1, 0, True)]
+)
+def test_a_start_with_the_whole_log_or_a_restored_state_applies_each_entry_once(
+    compacted, applied, restores
+):
     config, machine = raft.Config(id=1, applied=applied), Counter()
-    restore = machine.restore if restores else None
-    raft_threading.Node(config, storage=storage, apply=len_of_data, restore=restore).start().close()
-    assert ("give the node a `restore` callback" in caplog.text) == warns
+    machine.log = [b"x"] * applied
+    options = {"apply": machine.apply, "restore": machine.restore if restores else None}
+    storage = compacted_storage(compacted)
+    with raft_threading.Node(config, storage=storage, tick_seconds=TICK, **options) as node:
+        node.wait_for_leader(60)
+        assert node.propose(b"x").result(60) == 4
 
 
 @pytest.mark.parametrize("is_durable", [False, True])

@@ -144,27 +144,11 @@ class NodeLog:
             if is_restored and snapshot.index > config.applied:
                 config = config.replace(applied=snapshot.index)
             raw = RawNode(config, self.read)
-            if config.applied == 0:
-                self._warn_of_missing_state(snapshot)
             if recover_lost_quorum:
                 raw.recover_lost_quorum()
             return raw, snapshot
 
         return await self._in_thread(make) if self._folder is not None else make()
-
-    def _warn_of_missing_state(self, snapshot: Snapshot) -> None:
-        """Warn if a state that starts empty cannot be rebuilt from the log. This is not an error,
-        because the application may have restored its state itself."""
-        dropped = self.read.first_index() - 1
-        is_state_empty = snapshot.index == dropped and not snapshot.data
-        if dropped > 0 and not is_state_empty:
-            _log.warning(
-                "node %d: the entries up to index %d are compacted, so the state may lack them: "
-                "give the node a `restore` callback and a snapshot, or pass the index of your "
-                "own state as `Config.applied`",
-                self._config.id,
-                dropped,
-            )
 
     async def next_ready(self, raw: RawNode) -> Ready | None:
         """Return the node's next Ready, after reading any entries that it needs from the disk."""
