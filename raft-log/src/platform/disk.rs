@@ -118,7 +118,8 @@ impl RealDisk {
         // Only log files use direct I/O, so other files need no second descriptor.
         let is_direct = !self.is_read_only && name.ends_with(".log");
         let direct = if is_direct { system::open_direct(&path)? } else { None };
-        Ok(Arc::new(RealFile { file, direct, process: self.process }))
+        let has_synced_writes = direct.as_ref().is_some_and(system::has_synced_writes);
+        Ok(Arc::new(RealFile { file, direct, has_synced_writes, process: self.process }))
     }
 }
 
@@ -152,7 +153,12 @@ impl Disk for RealDisk {
 
     fn open_for_reading(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
         let file = retry(|| self.directory.open_for_reading(&self.path, name))?;
-        Ok(Arc::new(RealFile { file, direct: None, process: self.process }))
+        Ok(Arc::new(RealFile {
+            file,
+            direct: None,
+            has_synced_writes: false,
+            process: self.process,
+        }))
     }
 
     fn create(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
@@ -220,6 +226,8 @@ struct RealFile {
     file: File,
     /// A second descriptor of the file for direct I/O, if the file system supports that.
     direct: Option<File>,
+    /// Whether a write to `direct` can be durable without a further sync.
+    has_synced_writes: bool,
     process: OpeningProcess,
 }
 
@@ -261,7 +269,7 @@ impl DiskFile for RealFile {
         {
             system::drop_cache(direct);
         }
-        if self.write_aligned(offset, bytes, true)? {
+        if self.write_aligned(offset, bytes, self.has_synced_writes)? {
             return Ok(());
         }
         system::sync(&self.file, File::sync_data)

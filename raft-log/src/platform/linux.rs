@@ -2,7 +2,7 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, IoSlice};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::Path;
 
 use memmap2::{Advice, MmapMut};
@@ -24,6 +24,20 @@ pub(super) fn open_direct(path: &Path) -> io::Result<Option<File>> {
     }
 }
 
+/// Whether the file's file system is known to make a direct write with `RWF_DSYNC` durable.
+///
+/// A file system may accept that flag and ignore it, as FUSE with `direct_io` does, and ZFS did
+/// before 0.8. overlayfs passes it on to a file system that it does not name.
+pub(super) fn has_synced_writes(file: &File) -> bool {
+    const EXT4: u32 = 0xEF53;
+    const XFS: u32 = 0x5846_5342;
+    let kind = retry(|| rustix::fs::fstatfs(file)).map(|volume| u32::try_from(volume.f_type));
+    // 9p reports the type of its server's file system. It has no block device, so its major device
+    // number is 0.
+    matches!(kind, Ok(Ok(EXT4 | XFS)))
+        && retry(|| file.metadata()).is_ok_and(|it| rustix::fs::major(it.dev()) != 0)
+}
+
 /// Drops the file from the page cache, except for dirty pages.
 pub(super) fn drop_cache(file: &File) {
     let _ = rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed);
@@ -36,7 +50,8 @@ pub(super) fn prefer_huge_pages(memory: &MmapMut) {
 }
 
 /// Writes with direct I/O and, if requested, makes the data durable in the same system
-/// call. Returns the bytes written: zero if the file system requires a different alignment.
+/// call, which needs [`has_synced_writes`]. Returns the bytes written: zero if the file system
+/// requires a different alignment.
 pub(super) fn write_direct(
     file: &File,
     bytes: &[u8],

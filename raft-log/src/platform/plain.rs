@@ -10,6 +10,10 @@ pub(super) fn open_direct(_: &Path) -> io::Result<Option<File>> {
     Ok(None)
 }
 
+pub(super) const fn has_synced_writes(_: &File) -> bool {
+    false
+}
+
 pub(super) const fn drop_cache(_: &File) {}
 
 pub(super) const fn prefer_huge_pages(_: &MmapMut) {}

@@ -9,10 +9,14 @@ use rustix::fs::{Access, AtFlags, CWD, Mode, OFlags};
 use rustix::io::Errno;
 
 #[cfg(target_os = "linux")]
-pub(super) use super::linux::{drop_cache, open_direct, prefer_huge_pages, reserve, write_direct};
+pub(super) use super::linux::{
+    drop_cache, has_synced_writes, open_direct, prefer_huge_pages, reserve, write_direct,
+};
 use super::lock::lock_options;
 #[cfg(not(target_os = "linux"))]
-pub(super) use super::plain::{drop_cache, open_direct, prefer_huge_pages, reserve, write_direct};
+pub(super) use super::plain::{
+    drop_cache, has_synced_writes, open_direct, prefer_huge_pages, reserve, write_direct,
+};
 use super::retry;
 
 /// Opens a file and locks it until it is closed. A reader takes a shared lock, because NFS

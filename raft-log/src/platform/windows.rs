@@ -6,7 +6,9 @@ use std::os::windows::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use super::lock::lock_options;
-pub(super) use super::plain::{drop_cache, open_direct, prefer_huge_pages, reserve, write_direct};
+pub(super) use super::plain::{
+    drop_cache, has_synced_writes, open_direct, prefer_huge_pages, reserve, write_direct,
+};
 
 /// Opens a file that no other process can open for writing until it is closed. A backup program
 /// can still read it.

@@ -189,10 +189,11 @@ fn power_loss_after_any_system_call_loses_nothing_confirmed() {
     ) {
         return;
     }
-    let folder = env::temp_dir().join(format!("raftcore-log-calls-{}", std::process::id()));
-    let _ = std::fs::remove_dir_all(&folder);
-    let calls = record(&folder);
-    std::fs::remove_dir_all(&folder).unwrap();
+    check_power_losses(&record_in(&env::temp_dir(), "calls"));
+}
+
+/// Checks the folder that a power loss leaves after each of the calls.
+fn check_power_losses(calls: &[Call]) {
     let count = |is: fn(&Call) -> bool| calls.iter().filter(|call| is(call)).count();
     assert_eq!(count(|call| matches!(call, Call::Confirm(_))), 40);
     assert!(count(|call| matches!(call, Call::Rename(..) | Call::Remove(_))) > 5);
@@ -227,4 +228,47 @@ fn ancestors_of_an_existing_folder_are_synced() {
     std::fs::create_dir_all(top.join("parent/data")).unwrap();
     record(&top.join("parent/data"));
     std::fs::remove_dir_all(&top).unwrap();
+}
+
+/// Records the workload in a new folder below `parent`.
+fn record_in(parent: &Path, name: &str) -> Vec<Call> {
+    let folder = parent.join(format!("raftcore-log-{name}-{}", std::process::id()));
+    let _ = std::fs::remove_dir_all(&folder);
+    let calls = record(&folder);
+    std::fs::remove_dir_all(&folder).unwrap();
+    calls
+}
+
+/// tmpfs stands for any file system that the log does not know. The replay ignores `RWF_DSYNC`, as
+/// FUSE with `direct_io` does.
+#[test]
+fn an_unknown_file_system_that_ignores_the_flag_for_synced_writes_loses_nothing() {
+    let test = "an_unknown_file_system_that_ignores_the_flag_for_synced_writes_loses_nothing";
+    if skips_without(test, &["strace", "-f", "test", "-w", "/dev/shm"]) {
+        return;
+    }
+    let mut calls = record_in(&Path::new("/dev/shm").canonicalize().unwrap(), "unknown");
+    for call in &mut calls {
+        if let Call::Write { is_synced, .. } = call {
+            *is_synced = false;
+        }
+    }
+    check_power_losses(&calls);
+}
+
+#[test]
+fn only_ext4_and_xfs_sync_a_batch_with_its_write() {
+    let test = "only_ext4_and_xfs_sync_a_batch_with_its_write";
+    let parent = env::temp_dir();
+    if skips_without(test, &["strace", "-f", "findmnt", "--version"]) {
+        return;
+    }
+    let mounts = Command::new("findmnt").args(["-no", "FSTYPE", "-T"]).arg(&parent).output();
+    let kinds = String::from_utf8(mounts.unwrap().stdout).unwrap();
+    let kind = kinds.lines().last().unwrap();
+    let is_expected = ["ext2", "ext3", "ext4", "xfs"].contains(&kind);
+    let calls = record_in(&parent, "known");
+    let has_flag = calls.iter().any(|call| matches!(call, Call::Write { is_synced: true, .. }));
+    // qemu may lack `pwritev2`.
+    assert!(has_flag == is_expected || env::var_os("QEMU_LD_PREFIX").is_some(), "{kind}");
 }
