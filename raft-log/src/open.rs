@@ -64,7 +64,7 @@ pub(crate) fn open(disk: Arc<dyn Disk>, mut options: Options) -> Result<Arc<Shar
     let shared = Arc::new_cyclic(|shared| Shared {
         identity: writer.identity.random,
         state: Mutex::new(State {
-            snapshot_files: SnapshotFiles::new(&names, &log.groups),
+            snapshot_files: SnapshotFiles::new(&names, &log.groups, log.next_batch),
             summary_bytes: log.groups.values().map(|group| group.summary_bytes()).sum(),
             groups: log.groups,
             pending: vec![0; BATCH_HEADER],

@@ -29,6 +29,9 @@ const PART: usize = 2048 * PAYLOAD;
 /// A snapshot is synced each time that its file has grown by this much. One sync of gigabytes would
 /// hold up the syncs of the log, and of any database on the same disk.
 const SYNC_BYTES: u64 = 32 << 20;
+/// How many numbers for snapshot files each batch of the log makes available. A process would have
+/// to create more files than this for each batch that it writes, on average, to use them up.
+const NUMBERS_PER_BATCH: u64 = 1_000_000;
 
 /// Whether a snapshot's `data` is only a reference to a snapshot file. If so, the transport has to
 /// stream the contents, which it can read with
@@ -78,18 +81,20 @@ pub(crate) struct SnapshotFiles {
 }
 
 impl SnapshotFiles {
-    /// Initialises the tracking of snapshot files from the data folder's file names and from each
-    /// group's stored snapshot.
-    pub(crate) fn new(names: &[String], groups: &Groups) -> Self {
+    /// Initialises the tracking of snapshot files from the data folder's file names, each group's
+    /// stored snapshot, and the number of the log's next batch.
+    pub(crate) fn new(names: &[String], groups: &Groups, next_batch: u64) -> Self {
         let mut shared = BTreeMap::new();
         for stored in groups.values().filter_map(|group| group.snapshot.as_ref()) {
             *shared.entry(stored.file).or_default() += 1;
         }
-        // A new snapshot file must not reuse a number that a log record refers to, even if the file
-        // with that number is missing.
-        let last = names.iter().filter_map(|name| number(name)).chain(shared.keys().copied()).max();
+        // A new file must not get a number that any record has named, because a salvage can find
+        // the record of a deleted group. The log has forgotten such numbers, so skip all that its
+        // batches could have used. The first batch is empty.
+        let skipped = next_batch.saturating_sub(2).saturating_mul(NUMBERS_PER_BATCH);
+        let known = names.iter().filter_map(|name| number(name)).chain(shared.keys().copied());
+        let next_number = known.fold(skipped.min(u64::MAX / 2), u64::max) + 1;
         shared.retain(|_, groups| *groups > 1);
-        let next_number = last.map_or(1, |last| last + 1);
         Self { next_number, staged: BTreeMap::new(), shared, unfinished_bytes: 0 }
     }
 

@@ -157,9 +157,11 @@ MISTAKES = [
      "snapshot.rs", "removal.close_snapshot(self.number, file);", "drop((removal, file));"),
     ("the salvage ignores a deletion", "salvage::a_deletion_behind",
      "open/salvage.rs", "                    self.groups.remove(&id);\n", ""),
-    ("the salvage gives a file to each group that names it", "salvage::a_group_whose_deletion",
+    ("the salvage gives a file to each group that names it", "a_file_that_two_groups_name",
      "open/salvage.rs", "self.owners.get(&stored.file) != Some(id)",
      "self.owners.get(&stored.file) == Some(&(*id + 100))"),
+    ("a snapshot file's number is used again", "salvage::a_deleted_group_gets_no",
+     "snapshot.rs", "skipped.min(u64::MAX / 2)", "skipped.min(1) / 2"),
     ("the salvage takes an entry's bytes for a batch", "salvage::an_entry_that_looks",
      "open/salvage.rs", "place - end == number - self.last_batch - 1", "place >= end"),
 ]

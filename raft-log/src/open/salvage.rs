@@ -138,13 +138,39 @@ impl Found {
         }
     }
 
-    /// The number of a deleted group's snapshot file is used again after a restart. So if the
-    /// damage hides that deletion, the group's record names a file with another group's data.
-    /// Only a record can tell that, because a snapshot file has no header.
+    /// Releases up to 0.1.9 used the number of a deleted group's snapshot file again after a
+    /// restart. If the damage hides such a deletion, the group's record names a file with another
+    /// group's data. Only a record can tell that, because a snapshot file has no header.
     fn into_groups(mut self) -> Groups {
         for (id, group) in &mut self.groups {
             group.snapshot.take_if(|stored| self.owners.get(&stored.file) != Some(id));
         }
         self.groups
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use raftcore::{ConfState, Position};
+
+    use super::*;
+    use crate::record::{self, BATCH_HEADER, StoredSnapshot};
+
+    #[test]
+    fn a_file_that_two_groups_name_belongs_to_the_later_one() {
+        let snapshot = StoredSnapshot {
+            position: Position::default(),
+            conf_state: ConfState::default(),
+            file: 1,
+            bytes: 5,
+            is_stream: false,
+        };
+        let stored = Record::Snapshot { snapshot, replaces_log: true };
+        let mut payload = vec![0; BATCH_HEADER];
+        [1, 2].into_iter().for_each(|group| record::put(&mut payload, group, &stored));
+        let mut found = Found::default();
+        found.apply(&payload);
+        let groups = found.into_groups();
+        assert_eq!([1, 2].map(|id| groups[&id].snapshot.is_some()), [false, true]);
     }
 }

@@ -66,7 +66,8 @@ fn snapshot_whose_file_was_deleted_is_rejected() {
     is_unknown(&disk, &storage, &before_restart);
 
     let removed = finished(&storage, 5);
-    disk.remove("0000000002.snapshot").unwrap();
+    let name = disk.list().unwrap().into_iter().find(|name| name.ends_with(".snapshot"));
+    disk.remove(&name.unwrap()).unwrap();
     is_unknown(&disk, &storage, &removed);
 
     // `store_snapshot` must also refuse a snapshot that a newer one has replaced. Its file still

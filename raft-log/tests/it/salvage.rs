@@ -1,9 +1,9 @@
 //! The snapshots of a damaged log.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use raftcore::{ConfState, Ready, Storage};
+use raftcore::{ConfState, Index, Position, Ready, Snapshot, Storage, Term};
 use raftcore_log::{Disk, Folder, GroupStorage, Options, SimDisk};
 
 use crate::support::{compact_all, entry, log_files, open, small_options, write_entries};
@@ -120,9 +120,9 @@ fn a_snapshot_is_found_behind_a_damaged_summary() {
     assert_eq!(salvage(disk.copy()), only(1, "idle").into_iter().chain(only(2, "busy")).collect());
 }
 
-/// Deletes group 1, and after a restart gives the number of its snapshot's file to `successor`.
+/// Deletes group 1, and after a restart stores a snapshot of the new group `successor`.
 /// Returns the sectors of the deletion and of the successor's snapshot.
-fn reuse_file(disk: &SimDisk, successor: u64) -> (u64, u64) {
+fn replace_group(disk: &SimDisk, successor: u64) -> (u64, u64) {
     let folder = open_with_one_file(disk);
     store(disk, &folder.create_group(1, ConfState::default()).unwrap(), "deleted");
     write_entries(&folder.group(1).unwrap(), 1, 10);
@@ -132,37 +132,58 @@ fn reuse_file(disk: &SimDisk, successor: u64) -> (u64, u64) {
     drop(folder);
     let folder = open_with_one_file(disk);
     let record = store(disk, &folder.create_group(successor, ConfState::default()).unwrap(), "own");
-    assert!(disk.list().unwrap().contains(&"0000000001.snapshot".to_owned()));
     (deletion, record)
 }
 
 #[test]
 fn a_deletion_behind_the_damage_is_followed() {
     let disk = SimDisk::new(1);
-    let (deletion, _) = reuse_file(&disk, 2);
+    let (deletion, _) = replace_group(&disk, 2);
     assert_eq!(salvage(damaged(&disk, [deletion - 1])), only(2, "own"));
 }
 
 #[test]
-fn a_group_whose_deletion_is_hidden_does_not_get_the_next_owners_file() {
+fn a_group_whose_deletion_is_hidden_does_not_get_a_later_snapshot() {
     let disk = SimDisk::new(1);
-    let (deletion, _) = reuse_file(&disk, 2);
+    let (deletion, _) = replace_group(&disk, 2);
     let expected = [(1, None), (2, Some("own".to_owned()))];
     assert_eq!(salvage(damaged(&disk, [deletion])), expected.into());
 }
 
-/// `KNOWN_FAULTS.md` lists this. Nothing in the file tells whose it is.
+/// Only the file's number tells that the later snapshot is not that of the deleted group.
 #[test]
-fn a_deleted_group_gets_the_file_if_both_records_are_hidden() {
+fn a_deleted_group_gets_no_other_data_if_both_records_are_hidden() {
     let disk = SimDisk::new(1);
-    let (deletion, record) = reuse_file(&disk, 2);
-    assert!(salvage(damaged(&disk, [deletion, record]))[&1].as_ref().unwrap().starts_with("own"));
+    let (deletion, record) = replace_group(&disk, 2);
+    assert_eq!(salvage(damaged(&disk, [deletion, record])), [(1, None), (2, None)].into());
+}
+
+#[test]
+fn no_number_of_a_snapshot_file_returns_although_many_share_a_batch() {
+    let disk = SimDisk::new(1);
+    let mut seen = BTreeSet::new();
+    for _ in 0..3 {
+        let folder = open_with_one_file(&disk);
+        for id in 1..=50 {
+            let storage = folder.create_group(id, ConfState::default()).unwrap();
+            let mut ready = Ready::default();
+            let position = Position { term: Term(1), index: Index(1) };
+            let snapshot = Snapshot { position, data: "state".into(), ..Snapshot::default() };
+            ready.snapshot = Some(Arc::new(snapshot));
+            storage.write(&ready).unwrap();
+        }
+        folder.sync().unwrap();
+        seen.extend(disk.list().unwrap().into_iter().filter(|name| name.ends_with(".snapshot")));
+        (1..=50).for_each(|id| folder.delete_group(id).unwrap());
+        folder.sync().unwrap();
+    }
+    assert_eq!(seen.len(), 150);
 }
 
 #[test]
 fn a_group_that_was_created_again_does_not_inherit_a_snapshot() {
     let disk = SimDisk::new(1);
-    let (deletion, record) = reuse_file(&disk, 1);
+    let (deletion, record) = replace_group(&disk, 1);
     assert_eq!(salvage(damaged(&disk, [deletion])), only(1, "own"));
     assert_eq!(salvage(damaged(&disk, [deletion, record])), [(1, None)].into());
 }
