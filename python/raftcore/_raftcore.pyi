@@ -107,6 +107,7 @@ __all__ = [
     "_encode_state",
     "_is_in_callback",
     "_numbered_names",
+    "_open_standard_streams",
     "_plain_text",
     "_restore_backup",
     "_run_tool",
@@ -119,6 +120,7 @@ __version__: Final[str]
 
 def _config_defaults() -> Config: ...
 def _numbered_names() -> dict[str, list[str]]: ...
+def _open_standard_streams() -> None: ...
 def _run_tool(words: list[str]) -> int: ...
 
 @final

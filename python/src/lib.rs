@@ -30,8 +30,16 @@ fn _numbered_names(py: Python<'_>) -> PyResult<Bound<'_, PyDict>> {
 
 /// Runs the tool `raftcore`, and returns its exit code.
 #[pyfunction]
-fn _run_tool(py: Python<'_>, words: Vec<std::ffi::OsString>) -> u8 {
-    py.detach(|| raftcore_cli::run(words))
+fn _run_tool(py: Python<'_>, words: Vec<std::ffi::OsString>) -> PyResult<u8> {
+    // Rust's runtime does this for the tool's own executable.
+    _open_standard_streams()?;
+    Ok(py.detach(|| raftcore_cli::run(words)))
+}
+
+/// Opens `/dev/null` for each closed standard stream, so that no file or socket takes its place.
+#[pyfunction]
+fn _open_standard_streams() -> PyResult<()> {
+    Ok(raftcore_log::open_standard_streams()?)
 }
 
 /// The native extension module of raftcore. Do not import it directly: use the package `raftcore`.
@@ -39,6 +47,8 @@ fn _run_tool(py: Python<'_>, words: Vec<std::ffi::OsString>) -> u8 {
 mod _raftcore {
     #[pymodule_export]
     use crate::_numbered_names;
+    #[pymodule_export]
+    use crate::_open_standard_streams;
     #[pymodule_export]
     use crate::_run_tool;
     #[pymodule_export]

@@ -573,3 +573,36 @@ def test_codecs_need_no_pydantic_if_a_filter_makes_every_import_eager(tmp_path):
     """
     result = run(tmp_path, program)
     assert result.returncode == 0, result.stderr
+
+
+STREAM_TAKERS = {
+    "host": ("", "host, group = start()"),
+    "mailbox": ("", "mailbox = raftcore._raftcore._Mailbox()"),
+    "tool": ("from raftcore._tool import main; sys.argv[1:] = ['--version']", "main()"),
+    "backup": ("host, group = start(); group.propose(1)", "group.backup('backup')"),
+    "restore": (
+        "host, group = start(); group.propose(1); group.backup('backup')",
+        "raftcore.restore_backup('backup', 'new', id=1, members={1: '127.0.0.1:0'})",
+    ),
+    "owner": ("host, group = start()", "sharing = raftcore.share(group, 'socket')"),
+    "worker": (
+        "host, group = start(); sharing = raftcore.share(group, 'socket')\n"
+        "worker = raftcore.connect('socket')",
+        "worker.propose(1)",
+    ),
+    "accepted worker": (
+        "host, group = start(); sharing = raftcore.share(group, 'socket')\n"
+        "import socket; link = socket.socket(socket.AF_UNIX)",
+        "link.connect('socket')\nwhile not os.path.exists('/proc/self/fd/2'): time.sleep(0.01)",
+    ),
+}
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+@pytest.mark.parametrize("taker", STREAM_TAKERS)
+def test_no_file_or_socket_takes_the_place_of_a_closed_standard_stream(tmp_path, taker):
+    prepare, act = STREAM_TAKERS[taker]
+    check = "print(*(os.path.realpath(f'/proc/self/fd/{it}') for it in range(3)), file=out)"
+    steps = [prepare, "out = open(os.dup(1), 'w')", "os.closerange(0, 3)", act, check]
+    result = run(tmp_path, "\n".join([*steps, "out.close()", "os._exit(0)"]))
+    assert result.stdout.split() == ["/dev/null"] * 3, result.stderr

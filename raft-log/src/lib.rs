@@ -52,7 +52,7 @@
 //! the API for a Raft node and its application. `disk` has the I/O traits, which `platform`
 //! implements for a real disk (with the aligned memory of `buffer`) and `sim` for a simulated one.
 //! `usage` measures disk space. `process` detects forks, and `fork` releases descriptors in the
-//! child.
+//! child. `standard_streams` keeps files and sockets off the descriptors 0 to 2.
 #![deny(unsafe_code)]
 
 mod background;
@@ -78,6 +78,7 @@ mod reserve;
 mod sector;
 mod sim;
 mod snapshot;
+mod standard_streams;
 mod storage;
 mod usage;
 mod writer;
@@ -104,6 +105,8 @@ pub use crate::platform::{
 pub use crate::process::this_process;
 pub use crate::sim::{PowerLoss, SimDisk};
 pub use crate::snapshot::{SnapshotReader, SnapshotWriter, is_reference};
+#[doc(hidden)]
+pub use crate::standard_streams::open_standard_streams;
 pub use crate::storage::GroupStorage;
 #[doc(hidden)]
 pub use crate::usage::{GroupUsage, Usage};

@@ -131,6 +131,8 @@ MISTAKES = [
     ("a system call interrupted by a signal is not retried", "system_errors::interrupted_calls",
      "platform/mod.rs", "error.kind() == io::ErrorKind::Interrupted",
      "error.to_string().is_empty()"),
+    ("a file takes the place of a closed stream", "system_errors::no_file_takes",
+     "standard_streams.rs", "null.as_raw_fd() <= libc", "null.as_raw_fd() > libc"),
     ("every log file stays open", "open_files::a_long_log",
      "open_files.rs", "self.0.len() >= MAX_OPEN_FILES", "self.0.len() >= 1000 * MAX_OPEN_FILES"),
     ("a read fails although another file could be closed", "system_errors::a_read_closes",

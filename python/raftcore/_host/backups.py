@@ -12,6 +12,7 @@ from collections.abc import Generator, Mapping
 lazy from threading import Event
 lazy from typing import Any
 
+from .._raftcore import _open_standard_streams
 from .native import Group, Restored, _restore_backup
 lazy from .protocols import _Readable, _Writable
 
@@ -64,6 +65,7 @@ def _check_file(file: object, method: str) -> None:
 @contextlib.contextmanager
 def _replacing(path: _Path) -> Generator[io.BufferedWriter]:
     """Write to a temporary file, and rename it to `path` once it is complete and durable."""
+    _open_standard_streams()
     if os.path.exists(path) and not os.path.isfile(path):
         # The path is a pipe or a device, so write to it directly. A rename would replace the pipe
         # or device with a regular file.
@@ -110,6 +112,7 @@ def restore(
 ) -> Restored:
     """Implement `restore_backup`."""
     if isinstance(file, str | os.PathLike):
+        _open_standard_streams()
         with open(file, "rb") as opened:
             return restore(opened, folder, id, members, stop)
     _check_file(file, "read")

@@ -66,6 +66,7 @@ impl _Mailbox {
     #[new]
     #[pyo3(signature = (wake=None))]
     fn new(wake: Option<Py<PyAny>>) -> PyResult<Self> {
+        raftcore_log::open_standard_streams()?;
         #[cfg(unix)]
         let sockets = wake.is_none().then(UnixStream::pair).transpose()?;
         #[cfg(unix)]

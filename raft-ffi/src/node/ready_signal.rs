@@ -50,6 +50,7 @@ mod system {
     // bytes, so no error can occur that this code could handle.
     impl Signal {
         pub(super) fn new() -> Result<Self, Failure> {
+            raftcore_log::open_standard_streams().map_err(|error| Failure::io("open", &error))?;
             let [read_fd, write_fd] = open()?;
             Ok(Self { read_fd, write_fd })
         }

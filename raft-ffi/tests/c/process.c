@@ -74,6 +74,17 @@ static void run_life_cycle_without_output(void)
     if (fstat(fileno(heard), &size) != 0 || size.st_size != 0) _exit(3);
 }
 
+static void take_the_ready_descriptor_without_standard_streams(void)
+{
+    struct cluster cluster;
+    int32_t fd;
+    cluster_start(&cluster, 1);
+    for (int stream = 0; stream < 3; stream++) close(stream);
+    OK(raftcore_node_ready_fd(cluster.members[0].node, &fd, &error));
+    cluster_stop(&cluster);
+    if (fd < 3) _exit(3);
+}
+
 /* After a fork, either the parent or the child may keep using a node, provided that the other
  * process does not use it. */
 static struct cluster forked;
@@ -136,6 +147,7 @@ int main(void)
 {
     library_leaves_the_process_state_unchanged();
     CHECK_EQ(exit_code_of(run_life_cycle_without_output), 0);
+    CHECK_EQ(exit_code_of(take_the_ready_descriptor_without_standard_streams), 0);
     node_keeps_working_in_one_process_after_fork();
     use_after_destroy_is_detected();
     return 0;

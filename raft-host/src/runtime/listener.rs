@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
-use raftcore_log::CloseOnFork;
+use raftcore_log::{CloseOnFork, open_standard_streams};
 
 use crate::types::error::Error;
 
@@ -40,6 +40,7 @@ impl Listener {
     }
 
     pub(super) fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
+        open_standard_streams()?;
         self.socket.accept()
     }
 }

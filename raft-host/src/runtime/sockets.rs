@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::BytesMut;
 use mio::net::TcpStream;
 use mio::{Events, Interest, Poll, Token};
+use raftcore_log::open_standard_streams;
 
 use super::admission::{Client, Share, Stage, take_victim};
 use super::closing::ThreadKind;
@@ -282,7 +283,7 @@ impl Sockets {
         let tls = check_network(address.ip(), self.link.is_network_allowed)
             .and_then(|()| self.identity.as_ref().map(|it| it.client(name)).transpose())
             .inspect_err(|cause| self.warn_of(&origin, cause))?;
-        let socket = TcpStream::connect(address);
+        let socket = open_standard_streams().and_then(|()| TcpStream::connect(address));
         let socket = socket.map_err(|error| origin.explain(&Broken::Io(error)).reason)?;
         self.add(dial.connection, Stream::new(socket, tls), origin)
     }

@@ -79,9 +79,9 @@ fn is_usable() -> bool {
     use rustix::io::{FdFlags, fcntl_getfd, retry_on_intr};
 
     let stderr = io::stderr();
-    // If the application has closed standard error, one of the host's own files or sockets may have
-    // been given descriptor 2. Detect that by the `CLOEXEC` flag: the host's descriptors have it,
-    // and a descriptor that was inherited or set by `dup2` does not.
+    // If the application has closed standard error, one of its files or sockets may have been given
+    // descriptor 2. Detect that by the `CLOEXEC` flag: most languages set it for a new file, and a
+    // descriptor that was inherited or set by `dup2` lacks it.
     if !fcntl_getfd(&stderr).is_ok_and(|flags| !flags.contains(FdFlags::CLOEXEC)) {
         return false;
     }

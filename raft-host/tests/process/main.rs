@@ -5,6 +5,7 @@
 #[allow(dead_code, reason = "only the `it` test binary uses the whole module")]
 #[path = "../it/authority.rs"]
 mod authority;
+mod closed_streams;
 mod descriptors;
 mod forks;
 mod home;

@@ -15,6 +15,7 @@ use crate::disk::{Disk, DiskFile};
 use crate::error::{Error, ErrorKind};
 use crate::fork::CloseOnFork;
 use crate::process::this_process;
+use crate::standard_streams::open_standard_streams;
 
 /// The file through which the tool `raftcore` finds a running host. It is not part of the log.
 pub const CONTROL_FILE: &str = "raftcore-control";
@@ -68,6 +69,7 @@ impl RealDisk {
     /// Opens a folder exclusively, and creates it if it does not exist.
     pub(crate) fn open(path: &Path) -> Result<Self, Error> {
         let failed = |error| Error::io("", error);
+        open_standard_streams().map_err(failed)?;
         if !path.as_os_str().is_empty() {
             create_folder(path).map_err(failed)?;
         }
@@ -83,6 +85,7 @@ impl RealDisk {
 
     /// Opens a data folder read-only. The folder must not be open for writing elsewhere.
     pub(crate) fn open_read_only(path: &Path) -> Result<Self, Error> {
+        open_standard_streams().map_err(|error| Error::io("", error))?;
         let mut disk = Self::unlocked(path, true)?;
         disk.lock = match system::lock(&disk.path.join(LOCK), false) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
@@ -114,6 +117,7 @@ impl RealDisk {
 
     fn file(&self, name: &str, options: &OpenOptions) -> io::Result<Arc<dyn DiskFile>> {
         let path = self.path_of(name)?;
+        open_standard_streams()?;
         let file = options.open(&path)?;
         // Only log files use direct I/O, so other files need no second descriptor.
         let is_direct = !self.is_read_only && name.ends_with(".log");
@@ -152,6 +156,7 @@ impl Disk for RealDisk {
     }
 
     fn open_for_reading(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
+        open_standard_streams()?;
         let file = retry(|| self.directory.open_for_reading(&self.path, name))?;
         Ok(Arc::new(RealFile {
             file,

@@ -4,7 +4,7 @@
 use std::env;
 use std::fs::{self, File};
 use std::io::{Read, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Arc, Mutex};
 
@@ -230,4 +230,56 @@ fn every_error_message_contains_the_folder_path_exactly_once() {
     );
     check(append(&storage, 20).unwrap_err().to_string(), "0000000003.log");
     assert!(Folder::open("", &small_options()).unwrap_err().to_string().contains("is empty"));
+}
+
+/// Runs `act` while the standard streams are closed. Returns its result, and what the descriptors
+/// 0 to 2 then refer to, if a child process would inherit them.
+fn without_streams<T>(act: impl FnOnce() -> T) -> (T, [Option<PathBuf>; 3]) {
+    // SAFETY: no object owns the standard streams, and the test is alone in its process.
+    unsafe {
+        let saved = [0, 1, 2].map(|stream| libc::dup(stream));
+        (0..3).for_each(|stream| assert_eq!(libc::close(stream), 0));
+        let result = act();
+        let targets = [0, 1, 2].map(|stream| {
+            let target = fs::read_link(format!("/proc/self/fd/{stream}")).ok();
+            target.filter(|_| libc::fcntl(stream, libc::F_GETFD) == 0)
+        });
+        for (stream, saved) in (0..).zip(saved) {
+            libc::dup2(saved, stream);
+            libc::close(saved);
+        }
+        (result, targets)
+    }
+}
+
+#[test]
+fn no_file_takes_the_place_of_a_closed_standard_stream() {
+    in_own_process("no_file_takes_the_place_of_a_closed_standard_stream", &["env"], |path| {
+        let null = [(); 3].map(|()| Some(PathBuf::from("/dev/null")));
+        let (storage, streams) = without_streams(|| group(path));
+        assert_eq!(streams, null, "opening");
+        // The log keeps only some of these files open.
+        append(&storage, 100).unwrap();
+        let (read, streams) = without_streams(|| storage.entries(Index(1), Index(2), u64::MAX));
+        assert_eq!((read.unwrap().len(), &streams), (1, &null), "reading an old file");
+        let (made, streams) = without_streams(|| storage.create_snapshot(Index(1), None, b"state"));
+        assert_eq!((made.is_ok(), &streams), (true, &null), "a snapshot");
+        drop(storage);
+        let (report, streams) = without_streams(|| inspect(path, true));
+        assert_eq!((report.is_ok(), &streams), (true, &null), "inspecting");
+    });
+}
+
+#[test]
+fn without_dev_null_a_folder_opens_only_with_open_standard_streams() {
+    let test = "without_dev_null_a_folder_opens_only_with_open_standard_streams";
+    let script = "mount -t tmpfs none /dev && exec \"$0\" \"$@\"";
+    in_own_process(test, &["unshare", "--map-root-user", "--mount", "sh", "-c", script], |path| {
+        let path = path.join("new");
+        let (opened, _) = without_streams(|| Folder::open(&path, &small_options()));
+        let error = opened.unwrap_err().to_string();
+        assert!(error.contains("keep standard input, output and error open"), "{error}");
+        assert!(!path.exists());
+        append(&group(&path), 1).unwrap();
+    });
 }

@@ -96,7 +96,7 @@ class Sharing:
             try:
                 # The wait has a limit, because only Linux ends it when the listener is shut down.
                 if sockets.wait(self._listener, 1) and _make_room():
-                    self._start_serving(self._listener.accept()[0])
+                    self._start_serving(sockets.accept(self._listener))
             except BlockingIOError:
                 pass
             except (OSError, RuntimeError) as error:

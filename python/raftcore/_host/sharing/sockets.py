@@ -8,6 +8,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 from ..._errors import StoppedError, UsageError
+from ..._raftcore import _open_standard_streams
 
 RECEIVE_BYTES = 1 << 16
 # A script may have restored the default action of SIGPIPE, which ends the process.
@@ -28,9 +29,15 @@ def socket_path(path: str | os.PathLike[str]) -> str:
 
 
 def new_socket() -> socket.socket:
+    _open_standard_streams()
     link = socket.socket(socket.AF_UNIX)
     link.setblocking(False)
     return link
+
+
+def accept(listener: socket.socket) -> socket.socket:
+    _open_standard_streams()
+    return listener.accept()[0]
 
 
 def wait(link: socket.socket, seconds: float, *, to_write: bool = False) -> bool:
@@ -47,6 +54,7 @@ def listen(path: str) -> socket.socket:
     """Listen on the path, unless another process does."""
     import fcntl  # noqa: PLC0415 - Windows lacks it
 
+    _open_standard_streams()
     with ExitStack() as always, ExitStack() as on_failure:
         # Without the lock, two new owners could find the same dead socket, and the second would
         # remove the socket of the first. Unlock explicitly, because a fork copies the descriptor.

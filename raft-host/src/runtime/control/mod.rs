@@ -18,7 +18,7 @@ use std::sync::{Arc, Weak};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use raftcore_log::CloseOnFork;
+use raftcore_log::{CloseOnFork, open_standard_streams};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::Link;
@@ -126,7 +126,8 @@ impl Server {
     }
 
     fn accept(&mut self) {
-        match self.listener.accept().map(|(stream, _)| socket(stream)) {
+        let accepted = open_standard_streams().and_then(|()| self.listener.accept());
+        match accepted.map(|(stream, _)| socket(stream)) {
             Ok(socket) if socket.set_nonblocking(true).is_ok() => {
                 if self.unidentified.len() == MAX_UNIDENTIFIED {
                     self.unidentified.remove(0);
