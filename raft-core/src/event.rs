@@ -330,12 +330,9 @@ impl fmt::Display for Event {
             Self::MembershipFromLog { indexes, membership } => {
                 write_from_log(f, indexes, membership)
             }
-            Self::SnapshotMembershipFromLog { index, membership } => write!(
-                f,
-                "the snapshot at index {index} took membership changes from the log, so its \
-                 membership is {membership}: if the application vetoed one of those changes, \
-                 pass the correct membership when creating the snapshot"
-            ),
+            Self::SnapshotMembershipFromLog { index, membership } => {
+                write_snapshot_from_log(f, *index, membership)
+            }
             Self::SnapshotMembershipTooNew { index, change } => write_too_new(f, *index, *change),
             Self::MembershipAssumed { index } => write_assumed(f, *index),
             Self::LogLacksFounders { to } => write_lacks_founders(f, to.get()),
@@ -398,6 +395,15 @@ fn write_hard_state_missing(f: &mut fmt::Formatter<'_>, last: Index) -> fmt::Res
          node can vote twice in a term. Without its commit index, it does not apply the entries \
          that name the members, and may never campaign. Store the hard state of each Ready, and \
          load it at each start. Ignore this if a crash has interrupted this member's first write"
+    )
+}
+
+fn write_snapshot_from_log(f: &mut fmt::Formatter<'_>, index: Index, members: &str) -> fmt::Result {
+    write!(
+        f,
+        "the snapshot at index {index} took membership changes from the log, so its membership is \
+         {members}: if the application vetoed one of those changes, pass the correct membership \
+         when creating the snapshot"
     )
 }
 
