@@ -130,7 +130,7 @@ pub enum Refusal {
     #[error(
         "the heartbeat's commit index {commit} is beyond the last index {last}: if this member \
          has lost its disk, it must rejoin under a new id. It does not vote until it has committed \
-         that index; do not restart it under this id, because a restart forgets that"
+         that index, or restarts"
     )]
     CommitBeyondLog {
         /// The heartbeat's commit index.
@@ -554,13 +554,12 @@ pub enum ConfigError {
 
 /// Returns the advice of [`ConfigError::AppliedMissing`].
 fn describe_missing_applied(snapshot: Option<Index>) -> String {
-    let own = "pass the index of the last entry that the application's state contains";
     match snapshot {
         Some(index) => format!(
-            "restore the stored snapshot and pass its index, {index}, as applied. If the \
-             application has stored a newer state, {own}"
+            "restore the stored snapshot and pass its index, {index}, as applied, or pass the \
+             applied index of a newer state of your own"
         ),
-        None => own.into(),
+        None => "pass the index of the last entry that the application's state contains".into(),
     }
 }
 

@@ -28,8 +28,7 @@ fn compacted_log_without_applied_is_refused_with_the_index_of_the_snapshot() {
     assert_eq!(
         refusal(storage.clone()).to_string(),
         "applied is 0, but the log is compacted up to index 2: restore the stored snapshot and \
-         pass its index, 4, as applied. If the application has stored a newer state, pass the \
-         index of the last entry that the application's state contains"
+         pass its index, 4, as applied, or pass the applied index of a newer state of your own"
     );
     let mut node = Member::on(1, storage, |config| config.applied = Index(4));
     node.drain();

@@ -61,7 +61,7 @@ fn each_refusal_has_its_message() {
             Refusal::CommitBeyondLog { commit: Index(9), last: index },
             "the heartbeat's commit index 9 is beyond the last index 7: if this member has lost \
              its disk, it must rejoin under a new id. It does not vote until it has committed that \
-             index; do not restart it under this id, because a restart forgets that",
+             index, or restarts",
         ),
         (Refusal::IndexLimit(index), "index 7 is too large (the limit is 2^63 - 1)"),
         (Refusal::TermLimit(Term(3)), "term 3 is too large (the limit is 2^63 - 1)"),
