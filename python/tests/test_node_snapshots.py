@@ -207,6 +207,18 @@ async def test_the_state_matches_the_applied_index_when_a_proposal_returns():
         assert set(await asyncio.gather(*(write(n // 3) for n in range(30)))) == {1}
 
 
+def test_compact_refuses_an_entry_that_apply_has_not_got():
+    def apply(entry):
+        if entry.data == b"first":
+            with pytest.raises(raft.UsageError, match="entry 3 is not applied.*which is 1"):
+                node.compact(node.storage.last_index(), b"first")
+            return node.compact(entry.index, b"first").index
+
+    with single(apply, kind=raft_threading.Node) as node:
+        node.wait_for_leader(20)
+        assert node.propose_many([b"first", b"second"]).result(20) == [2, None]
+
+
 def test_compact_from_another_thread_warns_if_the_node_has_moved_on(caplog):
     with single(kind=raft_threading.Node) as node:
         node.wait_for_leader(20)

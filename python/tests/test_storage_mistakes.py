@@ -114,13 +114,14 @@ def test_advance_needs_the_sync_after_write(durable):
     assert node.status().commit == 3
 
 
-def test_snapshot_at_the_last_index_is_refused_until_it_is_committed(durable):
+def test_snapshot_at_the_last_index_is_refused_until_it_is_applied(durable):
     node, _, _ = with_entry(lambda: durable)
     node.propose(b"next")
     durable.persist(ready := node.ready())
-    with refused(durable, raft.UsageError, "not committed.*last applied entry"):
+    with refused(durable, raft.UsageError, "not applied.*last applied entry"):
         durable.create_snapshot(durable.last_index(), b"state")
     node.advance(ready)
+    assert node.ready().committed[-1].index == durable.last_index()
     durable.create_snapshot(durable.last_index(), b"state")
 
 

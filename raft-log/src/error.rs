@@ -73,9 +73,9 @@ pub enum ErrorKind {
     /// 4 GiB at most. One data folder holds at most 2 GiB of group metadata and application
     /// key-value records. An index must be below 2^63.
     TooLarge = 16,
-    /// A snapshot or a compaction was rejected, because the group's node has not committed its
-    /// index. Nothing was changed; pass the index of the last applied entry.
-    NotCommitted = 17,
+    /// A snapshot or a compaction was rejected, because the group's node has not returned that
+    /// entry for applying. Nothing was changed; pass the index of the last applied entry.
+    NotApplied = 17,
 }
 
 /// An error of the log. Its message includes the folder, file, offset and group, where known.
@@ -203,9 +203,9 @@ impl Error {
         Self::of_group(ErrorKind::NeedsSnapshot, group).because(text)
     }
 
-    pub(crate) fn not_committed(group: u64, index: Index) -> Self {
+    pub(crate) fn not_applied(group: u64, index: Index) -> Self {
         let text = format!("pass the index of the last applied entry instead of {index}");
-        Self::of_group(ErrorKind::NotCommitted, group).because(text)
+        Self::of_group(ErrorKind::NotApplied, group).because(text)
     }
 
     pub(crate) fn damaged(file: &str, offset: u64, group: Option<u64>) -> Self {
@@ -268,7 +268,7 @@ impl fmt::Display for Error {
             ErrorKind::UnknownSnapshot => "no such snapshot",
             ErrorKind::Forked => "the folder was opened before this process was forked",
             ErrorKind::NeedsSnapshot => "compaction needs a newer snapshot",
-            ErrorKind::NotCommitted => "the entry is not committed",
+            ErrorKind::NotApplied => "the entry is not applied",
             ErrorKind::TooLarge => "too large for the log",
         })?;
         if !self.file.is_empty() {

@@ -195,10 +195,10 @@ impl Group {
         }
     }
 
-    /// Refuses a snapshot or a compaction at an index that is certainly not committed.
-    pub(crate) fn check_committed(&self, id: u64, index: Index) -> Result<(), Error> {
+    /// Refuses a snapshot or a compaction at an index that is certainly not applied.
+    pub(crate) fn check_applied(&self, id: u64, index: Index) -> Result<(), Error> {
         let max = self.max_applied.upgrade().map_or(u64::MAX, |max| max.load(Ordering::Relaxed));
-        if index.0 > max { Err(Error::not_committed(id, index)) } else { Ok(()) }
+        if index.0 > max { Err(Error::not_applied(id, index)) } else { Ok(()) }
     }
 
     pub(crate) fn release_fetched(&mut self) {

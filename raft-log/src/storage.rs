@@ -348,7 +348,7 @@ impl GroupStorage {
     /// Fails with [`ErrorKind::Refused`] if `index` is already compacted or beyond the log. Fails
     /// with [`ErrorKind::NeedsSnapshot`] if neither the stored snapshot nor the membership from
     /// [`set_conf_state`](Self::set_conf_state) covers `index`, because a restart would then need
-    /// the entries, and with [`ErrorKind::NotCommitted`] if the node has not committed `index`.
+    /// the entries, and with [`ErrorKind::NotApplied`] if `index` cannot have been applied.
     pub fn compact(&self, index: Index) -> Result<(), Error> {
         self.with_state(|state| {
             let group = state.group(self.id)?;
@@ -360,7 +360,7 @@ impl GroupStorage {
             if index > known {
                 return Err(Error::needs_snapshot(self.id, index, known));
             }
-            group.check_committed(self.id, index)?;
+            group.check_applied(self.id, index)?;
             let base = Position { term, index };
             let last = group.last;
             state.make_room(self.id, WriteSize::FIXED)?;
@@ -379,8 +379,8 @@ impl GroupStorage {
     ///
     /// # Errors
     /// Fails with [`ErrorKind::Refused`] if the stored snapshot is at `index` or later, or if the
-    /// log has no entry at `index`. Fails with [`ErrorKind::NotCommitted`] if the group's node has
-    /// not committed `index`, and with [`ErrorKind::Full`] if the disk is full.
+    /// log has no entry at `index`. Fails with [`ErrorKind::NotApplied`] if the group's node has
+    /// not returned that entry for applying, and with [`ErrorKind::Full`] on a full disk.
     pub fn create_snapshot(
         &self,
         index: Index,
@@ -523,7 +523,7 @@ impl GroupStorage {
 
     fn store_own_snapshot(&self, snapshot: &Snapshot, may_be_as_old: bool) -> Result<(), Error> {
         self.adopt(snapshot, may_be_as_old, |state, stored| {
-            state.group(self.id)?.check_committed(self.id, stored.position.index)?;
+            state.group(self.id)?.check_applied(self.id, stored.position.index)?;
             let replacing = record::membership_bytes(&stored.conf_state);
             state.make_room(self.id, WriteSize { replacing, ..WriteSize::default() })?;
             state.write_snapshot(self.id, stored, false);
@@ -652,10 +652,10 @@ impl Storage for GroupStorage {
         Ok(group.written_address <= synced && hard_state.is_none_or(|it| it == group.hard_state))
     }
 
-    fn watch_commit(&self) -> Option<Arc<AtomicU64>> {
+    fn watch_applying(&self) -> Option<Arc<AtomicU64>> {
         let mut state = lock(&self.folder.shared.state);
         let group = state.group(self.id).ok()?;
-        // An earlier node may have committed any stored entry, without storing that commit index.
+        // The application may have applied any stored entry, whatever the stored commit index is.
         let watch = Arc::new(AtomicU64::new(group.last.0));
         group.max_applied = Arc::downgrade(&watch);
         Some(watch)

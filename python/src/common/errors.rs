@@ -179,10 +179,8 @@ fn folder(py: Python<'_>, path: Option<&Path>, error: &raftcore_log::Error) -> P
     if error.kind == ErrorKind::Forked {
         return exception(py, "ForkedError", (error.to_string(),));
     }
-    if matches!(
-        error.kind,
-        ErrorKind::NeedsSnapshot | ErrorKind::NotCommitted | ErrorKind::TooLarge
-    ) {
+    if matches!(error.kind, ErrorKind::NeedsSnapshot | ErrorKind::NotApplied | ErrorKind::TooLarge)
+    {
         return exception(py, "UsageError", (error.to_string(),));
     }
     let text = match path.filter(|_| error.folder().is_none()) {

@@ -278,7 +278,7 @@ impl DurableStorage {
     /// unknown, the stored membership is used. A warning is logged if the log suggests a different
     /// membership. The snapshot is durable after the next sync. No log entries are dropped: see
     /// `compact`. For a state that does not fit into memory, see `write_snapshot`. Raises
-    /// UsageError if the node has not committed `index`, SnapshotOutOfDate, Unavailable,
+    /// UsageError if `index` cannot have been applied, SnapshotOutOfDate, Unavailable,
     /// FolderError.
     #[pyo3(signature = (index, data, conf_state=None))]
     fn create_snapshot(

@@ -399,8 +399,8 @@ impl Storage for Backend {
         self.durable().map_or(Ok(true), |reader| reader.read(|log| log.is_synced(hard_state)))
     }
 
-    fn watch_commit(&self) -> Option<Arc<AtomicU64>> {
-        self.durable()?.read(|log| Ok(log.watch_commit())).ok()?
+    fn watch_applying(&self) -> Option<Arc<AtomicU64>> {
+        self.durable()?.read(|log| Ok(log.watch_applying())).ok()?
     }
 
     fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Entries, StorageError> {

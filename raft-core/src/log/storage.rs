@@ -72,10 +72,10 @@ pub trait Storage {
         Ok(true)
     }
 
-    /// For the durable log: returns a number that the starting node raises to each new commit
-    /// index. The stored commit index can be far behind that.
+    /// For the durable log: returns a number that the starting node raises to the index of each
+    /// entry that it returns for applying. The stored commit index can be far behind that.
     #[doc(hidden)]
-    fn watch_commit(&self) -> Option<Arc<AtomicU64>> {
+    fn watch_applying(&self) -> Option<Arc<AtomicU64>> {
         None
     }
 

@@ -441,7 +441,7 @@ pub(crate) fn of_log(error: &raftcore_log::Error) -> (raftcore_status, i32) {
         ErrorKind::GroupExists => RAFTCORE_ERR_GROUP_EXISTS,
         ErrorKind::UnknownSnapshot => RAFTCORE_ERR_UNKNOWN_SNAPSHOT,
         ErrorKind::Forked => RAFTCORE_ERR_FORKED,
-        ErrorKind::NeedsSnapshot | ErrorKind::NotCommitted => RAFTCORE_ERR_MISUSE,
+        ErrorKind::NeedsSnapshot | ErrorKind::NotApplied => RAFTCORE_ERR_MISUSE,
         ErrorKind::TooLarge => RAFTCORE_ERR_TOO_LARGE,
         _ => RAFTCORE_ERR_STORAGE,
     };

@@ -315,8 +315,8 @@ impl Storage for Held {
         self.group_log().map_or(Ok(true), |log| log.storage.is_synced(hard_state))
     }
 
-    fn watch_commit(&self) -> Option<Arc<AtomicU64>> {
-        self.group_log()?.storage.watch_commit()
+    fn watch_applying(&self) -> Option<Arc<AtomicU64>> {
+        self.group_log()?.storage.watch_applying()
     }
 
     fn entries(&self, low: Index, high: Index, max_bytes: u64) -> Result<Entries, StorageError> {

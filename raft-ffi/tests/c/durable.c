@@ -82,8 +82,8 @@ static void unsynced_ready_and_uncommitted_snapshot_are_refused(void)
                  RAFTCORE_ERR_MISUSE);
     OK(raftcore_node_persist(only->node, ready, &error));
     OK(raftcore_node_advance(only->node, ready, &error));
-    OK(raftcore_storage_create_snapshot(only->storage, only->applied + 1, NULL, "a", 1, &made,
-                                        &error));
+    settle(&cluster);
+    OK(raftcore_storage_create_snapshot(only->storage, only->applied, NULL, "a", 1, &made, &error));
     raftcore_snapshot_destroy(made);
     cluster_stop(&cluster);
 }

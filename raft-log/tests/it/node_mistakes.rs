@@ -90,17 +90,31 @@ fn snapshot_and_compaction_of_an_uncommitted_entry_are_refused() {
     let error = storage.create_snapshot(last, None, "state").unwrap_err();
     assert_eq!(
         error.to_string(),
-        "the entry is not committed, group 1: pass the index of the last applied entry instead of 2"
+        "the entry is not applied, group 1: pass the index of the last applied entry instead of 2"
     );
     let position = Position { term: storage.term(last).unwrap(), index: last };
     let streamed = storage.write_snapshot(position, members.clone()).unwrap().finish().unwrap();
-    assert_eq!(storage.store_snapshot(&streamed).unwrap_err().kind, ErrorKind::NotCommitted);
+    assert_eq!(storage.store_snapshot(&streamed).unwrap_err().kind, ErrorKind::NotApplied);
     storage.set_conf_state(last, members).unwrap();
-    assert_eq!(storage.compact(last).unwrap_err().kind, ErrorKind::NotCommitted);
+    assert_eq!(storage.compact(last).unwrap_err().kind, ErrorKind::NotApplied);
     assert!(storage.snapshot().unwrap().is_empty());
     assert_eq!(storage.first_index(), Ok(Index(1)));
 
     storage.create_snapshot(node.status().applied, None, "state").unwrap();
+}
+
+#[test]
+fn snapshot_of_a_committed_entry_is_refused_until_a_ready_has_returned_it() {
+    let folder = open(&SimDisk::new(1)).unwrap();
+    let mut node = leader(&folder, 1);
+    let ready = write_proposal(&mut node);
+    folder.sync().unwrap();
+    node.advance(ready).unwrap();
+    let (storage, commit) = (node.storage().clone(), node.hard_state().commit);
+    let error = storage.create_snapshot(commit, None, "state").unwrap_err();
+    assert_eq!(error.kind, ErrorKind::NotApplied);
+    node.ready().unwrap();
+    storage.create_snapshot(commit, None, "state").unwrap();
 }
 
 #[test]
