@@ -59,6 +59,35 @@ def test_old_ready_is_refused_by_write_and_by_another_handle(durable):
         durable.folder.group(durable.id).write(readies[1])
 
 
+def test_parts_of_an_old_ready_are_refused(durable):
+    _node, _, readies = with_entry(lambda: durable)
+    with refused(durable, raft.ReadyOrderError, "would take back"):
+        durable.append(next(ready.entries for ready in readies if ready.entries))
+    with refused(durable, raft.ReadyOrderError, "would take back"):
+        durable.set_hard_state(raft.HardState())
+
+
+def test_refused_start_leaves_the_last_ready_valid(new_storage):
+    node, storage, readies = with_entry(new_storage)
+    node.close()
+    with pytest.raises(raft.ConfigError):
+        raft.RawNode(raft.Config(id=1, applied=100), storage)
+    storage.persist(readies[-1])
+
+
+def test_storage_response_of_an_earlier_node_is_refused(new_storage):
+    storage, config = new_storage(), raft.Config(id=1, async_storage_writes=True)
+    with raft.RawNode(config, storage) as node:
+        node.campaign()
+        (old,) = node.ready().append.replies
+    with raft.RawNode(config, storage) as node:
+        node.campaign()
+        (new,) = node.ready().append.replies
+        with pytest.raises(raft.ReadyOrderError, match="not from this node"):
+            node.storage_response(old)
+        node.storage_response(new)
+
+
 def test_ready_of_an_earlier_node_or_another_group_is_refused(new_storage):
     node, storage, readies = with_entry(new_storage)
     node.close()

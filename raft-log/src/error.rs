@@ -76,6 +76,9 @@ pub enum ErrorKind {
     /// A snapshot or a compaction was rejected, because the group's node has not returned that
     /// entry for applying. Nothing was changed; pass the index of the last applied entry.
     NotApplied = 17,
+    /// A write would take back the term, the vote or committed entries of a group that has a node.
+    /// Nothing was changed; write each Ready once, in order.
+    Rollback = 18,
 }
 
 /// An error of the log. Its message includes the folder, file, offset and group, where known.
@@ -269,6 +272,7 @@ impl fmt::Display for Error {
             ErrorKind::Forked => "the folder was opened before this process was forked",
             ErrorKind::NeedsSnapshot => "compaction needs a newer snapshot",
             ErrorKind::NotApplied => "the entry is not applied",
+            ErrorKind::Rollback => "the write would take back a term, a vote or committed entries",
             ErrorKind::TooLarge => "too large for the log",
         })?;
         if !self.file.is_empty() {

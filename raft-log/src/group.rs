@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::Bytes;
 use raftcore::{ConfState, Entries, Entry, HardState, Index, Position, StorageError, Term};
 
-use crate::error::Error;
+use crate::error::{Error, ErrorKind};
 use crate::record::{self, Record, RunRecord, StoredSnapshot};
 
 /// Entries within this many bytes of each other form one [`Run`] and are read back together.
@@ -199,6 +199,26 @@ impl Group {
     pub(crate) fn check_applied(&self, id: u64, index: Index) -> Result<(), Error> {
         let max = self.max_applied.upgrade().map_or(u64::MAX, |max| max.load(Ordering::Relaxed));
         if index.0 > max { Err(Error::not_applied(id, index)) } else { Ok(()) }
+    }
+
+    /// Refuses a write that only an old Ready can ask for. `last` is the last index of its entries.
+    /// Without a node, a program may rewrite its log on purpose.
+    pub(crate) fn check_no_rollback(
+        &self,
+        id: u64,
+        hard_state: Option<HardState>,
+        last: Option<Index>,
+    ) -> Result<(), Error> {
+        let old = self.hard_state;
+        let new = hard_state.unwrap_or(old);
+        let loses_vote = new.term == old.term && old.vote.is_some() && new.vote != old.vote;
+        let loses_entries = last.is_some_and(|last| last < old.commit.min(self.last));
+        let has_node = self.max_applied.strong_count() > 0;
+        if has_node && (new.term < old.term || loses_vote || loses_entries) {
+            let cure = "write each Ready once, in the order in which the node has returned them";
+            return Err(Error::of_group(ErrorKind::Rollback, id).because(cure));
+        }
+        Ok(())
     }
 
     pub(crate) fn release_fetched(&mut self) {

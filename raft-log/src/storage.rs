@@ -147,9 +147,10 @@ impl GroupStorage {
     ///
     /// # Errors
     /// Fails with [`ErrorKind::Refused`] if the Ready conflicts with the log, with
-    /// [`ErrorKind::TooLarge`] if it exceeds a limit of the format, or with an error of
-    /// [`store_snapshot`](Self::store_snapshot). In these cases nothing is changed. It can also
-    /// fail with [`ErrorKind::Stopped`] or [`ErrorKind::UnknownGroup`].
+    /// [`ErrorKind::Rollback`] if it is visibly old, with [`ErrorKind::TooLarge`] if it exceeds a
+    /// limit of the format, or with an error of [`store_snapshot`](Self::store_snapshot). In these
+    /// cases nothing is changed. It can also fail with [`ErrorKind::Stopped`] or
+    /// [`ErrorKind::UnknownGroup`].
     pub fn write(&self, ready: &Ready) -> Result<(), Error> {
         self.write_with(ready, &[])
     }
@@ -222,6 +223,7 @@ impl GroupStorage {
             size.replacing = record::membership_bytes(&stored.conf_state);
         }
         let (entries, entry_bytes) = self.new_entries(work.entries, base, last)?;
+        group.check_no_rollback(self.id, hard_state, entries.last().map(|entry| entry.index))?;
         size.once += entry_bytes;
         for (_, value) in work.program {
             // `size.lasting` counts towards the limit on stored key-value data, and `size.once`

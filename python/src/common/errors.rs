@@ -179,6 +179,9 @@ fn folder(py: Python<'_>, path: Option<&Path>, error: &raftcore_log::Error) -> P
     if error.kind == ErrorKind::Forked {
         return exception(py, "ForkedError", (error.to_string(),));
     }
+    if error.kind == ErrorKind::Rollback {
+        return exception(py, "ReadyOrderError", (error.to_string(),));
+    }
     if matches!(error.kind, ErrorKind::NeedsSnapshot | ErrorKind::NotApplied | ErrorKind::TooLarge)
     {
         return exception(py, "UsageError", (error.to_string(),));

@@ -553,8 +553,13 @@ impl RawNode {
         py: Python<'_>,
         response: &Bound<'_, StorageResponse>,
     ) -> PyResult<()> {
-        let response = response.get().inner.clone();
-        self.checked_call(py, Input::Appended, |node| node.storage_response(response))
+        let StorageResponse { inner, node: serial } = response.get();
+        self.checked_call(py, Input::Appended, |node| {
+            if *serial != self.serial && self.is_async {
+                return Err(raftcore::Misuse::UnknownStorageResponse.into());
+            }
+            node.storage_response(inner.clone())
+        })
     }
 
     /// The state of this node, and on a leader also the progress of each member.

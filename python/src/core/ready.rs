@@ -175,7 +175,7 @@ impl Ready {
     /// Only with asynchronous storage writes: work for the apply thread.
     #[getter]
     fn apply(&self) -> Option<StorageApply> {
-        self.contents.apply.as_ref().map(|work| StorageApply { inner: work.clone() })
+        self.contents.apply.clone().map(|inner| StorageApply { inner, node: self.node })
     }
 
     fn __repr__(&self) -> String {
@@ -276,7 +276,8 @@ impl StorageAppend {
         let replies = self.inner.replies.iter().map(|reply| match reply {
             Reply::Peer(message) => Message::from(message.clone()).into_bound_py_any(py),
             Reply::Local(response) => {
-                StorageResponse { inner: response.clone() }.into_bound_py_any(py)
+                StorageResponse { inner: response.clone(), node: self.ready.node }
+                    .into_bound_py_any(py)
             }
         });
         PyTuple::new(py, replies.collect::<PyResult<Vec<_>>>()?)
@@ -288,6 +289,7 @@ impl StorageAppend {
 #[pyclass(frozen, module = "raftcore")]
 pub(crate) struct StorageApply {
     inner: raftcore::StorageApply,
+    node: u64,
 }
 
 #[pymethods]
@@ -301,7 +303,7 @@ impl StorageApply {
     /// The response to pass to `RawNode.storage_response` once the entries are applied.
     #[getter]
     fn reply(&self) -> StorageResponse {
-        StorageResponse { inner: self.inner.reply.clone() }
+        StorageResponse { inner: self.inner.reply.clone(), node: self.node }
     }
 }
 
@@ -310,6 +312,8 @@ impl StorageApply {
 #[pyclass(frozen, module = "raftcore")]
 pub(crate) struct StorageResponse {
     pub(crate) inner: LocalResponse,
+    /// The serial number of the node object. A restarted node has the same id as the old one.
+    pub(crate) node: u64,
 }
 
 #[pymethods]

@@ -12,35 +12,35 @@ use crate::common::errors::plain;
 pub(crate) struct ReadyId {
     /// The serial number of the node object.
     pub(crate) node: u64,
-    /// The Ready's sequence number on its node. Zero stands for the node's start.
+    /// The Ready's sequence number on its node.
     pub(crate) number: u64,
 }
 
 /// Which node uses a storage, and which Ready the storage has got last.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct WriteOrder {
-    is_taken: bool,
+    node: Option<u64>,
     last: ReadyId,
 }
 
 impl WriteOrder {
     /// Reserves the storage for a node. Returns false if another node has reserved it.
     pub(crate) fn take(&mut self, node: u64) -> bool {
-        if self.is_taken {
+        if self.node.is_some() {
             return false;
         }
-        *self = Self { is_taken: true, last: ReadyId { node, number: 0 } };
+        self.node = Some(node);
         true
     }
 
     pub(crate) const fn release(&mut self) {
-        self.is_taken = false;
+        self.node = None;
     }
 
     /// Checks that `ready` may be written next. The last one may be repeated, as after a full disk.
     /// A storage that a Python object wraps is not reserved, and accepts the Readies of a new node.
     pub(crate) fn check(self, ready: ReadyId) -> PyResult<()> {
-        let text = if self.is_taken && ready.node != self.last.node {
+        let text = if self.node.is_some_and(|node| node != ready.node) {
             "this Ready is not from the node that uses this storage: persist each Ready in the \
              storage of its own node, and none of an earlier node"
         } else if ready < self.last {

@@ -442,6 +442,7 @@ pub(crate) fn of_log(error: &raftcore_log::Error) -> (raftcore_status, i32) {
         ErrorKind::UnknownSnapshot => RAFTCORE_ERR_UNKNOWN_SNAPSHOT,
         ErrorKind::Forked => RAFTCORE_ERR_FORKED,
         ErrorKind::NeedsSnapshot | ErrorKind::NotApplied => RAFTCORE_ERR_MISUSE,
+        ErrorKind::Rollback => RAFTCORE_ERR_STALE_READY,
         ErrorKind::TooLarge => RAFTCORE_ERR_TOO_LARGE,
         _ => RAFTCORE_ERR_STORAGE,
     };

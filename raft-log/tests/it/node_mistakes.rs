@@ -1,9 +1,9 @@
 //! Mistakes of a program that drives a node on the log, and similar programs that are correct.
 
-use raftcore::{ConfState, Config, Index, Misuse, Node, Position, Ready, Storage};
+use raftcore::{ConfState, Config, HardState, Index, Misuse, Node, Position, Ready, Storage, Term};
 use raftcore_log::{ErrorKind, Folder, GroupStorage, SimDisk};
 
-use crate::support::{open, write_entries};
+use crate::support::{Group, open, write_entries};
 
 type LogNode = Node<GroupStorage>;
 
@@ -138,6 +138,32 @@ fn snapshot_is_accepted_although_the_stored_commit_index_lags() {
     let node = start(storage.clone());
     assert_eq!(node.hard_state().commit, Index(1));
     storage.create_snapshot(Index(3), None, "state").unwrap();
+}
+
+#[test]
+fn write_that_takes_back_a_term_a_vote_or_committed_entries_is_refused_while_a_node_runs() {
+    let folder = open(&SimDisk::new(1)).unwrap();
+    let mut node = leader(&folder, 1);
+    let storage = node.storage().clone();
+    let mut old_entries = Ready::default();
+    old_entries.entries = storage.entries(Index(1), Index(2), u64::MAX).unwrap();
+    node.propose("proposal").unwrap();
+    while let Some(ready) = node.ready().unwrap() {
+        storage.persist(&ready).unwrap();
+        storage.persist(&ready).unwrap();
+        node.advance(ready).unwrap();
+    }
+    let before = Group::read(&storage);
+    let (mut old_term, mut old_vote) = (Ready::default(), Ready::default());
+    old_term.hard_state = Some(HardState { term: Term::ZERO, ..before.hard_state });
+    old_vote.hard_state = Some(HardState { vote: None, ..before.hard_state });
+    let old = [old_entries, old_vote, old_term];
+    for ready in &old {
+        assert_eq!(storage.write(ready).unwrap_err().kind, ErrorKind::Rollback);
+        assert_eq!(Group::read(&storage), before);
+    }
+    drop(node);
+    old.iter().for_each(|ready| storage.write(ready).unwrap());
 }
 
 #[test]
