@@ -38,6 +38,7 @@ from . import (
     aio,
 )
 from ._core.proposals import not_empty
+from ._raftcore import _open_standard_streams
 from ._worker import is_executor_stopped, is_thread_refused, run_in_new_worker
 
 __all__ = ["Node"]
@@ -455,6 +456,7 @@ class Node:
 
     def _run(self, started: Future[None]) -> None:
         try:
+            _open_standard_streams()  # The event loop opens a poller and two sockets.
             asyncio.run(self._main(started))
         except BaseException as error:
             self._end.set_exception(error)

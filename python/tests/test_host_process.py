@@ -578,6 +578,10 @@ def test_codecs_need_no_pydantic_if_a_filter_makes_every_import_eager(tmp_path):
 STREAM_TAKERS = {
     "host": ("", "host, group = start()"),
     "mailbox": ("", "mailbox = raftcore._raftcore._Mailbox()"),
+    "node": (
+        "from raftcore.threading import Node; storage = raftcore.MemoryStorage(voters=[1])",
+        "node = Node(raftcore.Config(id=1), storage=storage, apply=len).start()",
+    ),
     "tool": ("from raftcore._tool import main; sys.argv[1:] = ['--version']", "main()"),
     "backup": ("host, group = start(); group.propose(1)", "group.backup('backup')"),
     "restore": (
