@@ -55,8 +55,10 @@ public:
                                const raftcore::conf_change &change) override
     {
         members_ = now;
-        for (const raftcore_conf_change_step &step : change.steps())
-            if (!change.context().empty()) addresses[step.node] = change.context();
+        for (const raftcore_conf_change_step &step : change.steps()) {
+            if (step.kind == RAFTCORE_CONF_CHANGE_REMOVE) addresses.erase(step.node);
+            else if (!change.context().empty()) addresses[step.node] = change.context();
+        }
         save(index); // A new member ignores a snapshot that does not list it.
         return {};
     }

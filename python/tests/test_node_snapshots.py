@@ -243,7 +243,7 @@ def compacted_storage(compacted, data=b"x,x"):
 @pytest.mark.parametrize(("compacted", "data"), [(2, b"x,x"), (1, b"x,x"), (1, b"")])
 def test_a_start_is_refused_if_the_state_lacks_compacted_entries(compacted, data):
     storage = compacted_storage(compacted, data)
-    with pytest.raises(raft.ConfigError, match="pass its index, 2, as applied"):
+    with pytest.raises(raft.ConfigError, match="(?s)its index, 2, as applied.*`restore` callback"):
         raft_threading.Node(raft.Config(id=1), storage=storage, apply=len_of_data).start()
 
 

@@ -559,7 +559,9 @@ fn describe_missing_applied(snapshot: Option<Index>) -> String {
             "restore the stored snapshot and pass its index, {index}, as applied, or pass the \
              applied index of a newer state of your own"
         ),
-        None => "pass the index of the last entry that the application's state contains".into(),
+        None => "pass the index of the last entry that the application's state contains. If that \
+                 state is lost, replace this member"
+            .into(),
     }
 }
 

@@ -9,7 +9,7 @@ from concurrent.futures import Future
 from typing import Any, Protocol, runtime_checkable
 
 from .._enums import FolderErrorReason
-from .._errors import FolderError, StoppedError
+from .._errors import ConfigError, FolderError, StoppedError
 from .._functions import check_finished, check_not_async, check_not_generator
 from .._raftcore import (
     Config,
@@ -143,7 +143,12 @@ class NodeLog:
             is_restored = restores or (is_initial and config.applied == 0)
             if is_restored and snapshot.index > config.applied:
                 config = config.replace(applied=snapshot.index)
-            raw = RawNode(config, self.read)
+            try:
+                raw = RawNode(config, self.read)
+            except ConfigError as error:
+                if config.applied == 0 and snapshot.index > 0:
+                    error.add_note("With a `restore` callback, the node restores the snapshot.")
+                raise
             if recover_lost_quorum:
                 raw.recover_lost_quorum()
             return raw, snapshot

@@ -14,7 +14,7 @@ def not_empty(data: Buffer) -> Buffer:
     a new leader's first entry, which `apply` does not get."""
     if not memoryview(data).nbytes:
         text = "a payload is empty, so `apply` would never get it: nothing was proposed"
-        raise ValueError(f"{text}. Begin every payload with a byte, such as a version")
+        raise ValueError(f"{text}. In its place, send bytes that no other payload has")
     return data
 
 

@@ -43,7 +43,7 @@ fn refusal_of_a_missing_applied_names_no_snapshot_that_is_older_than_the_log() {
     assert_eq!(
         refusal(storage).to_string(),
         "applied is 0, but the log is compacted up to index 2: pass the index of the last entry \
-         that the application's state contains"
+         that the application's state contains. If that state is lost, replace this member"
     );
 }
 
@@ -107,6 +107,25 @@ fn acknowledged_entry_survives_a_lost_disk_and_a_lost_leader() {
     for id in ALL {
         assert_eq!(group[id].payloads(), ["acknowledged"], "member {id}");
     }
+}
+
+#[test]
+fn survivor_of_two_voters_recovers_the_lost_quorum() {
+    let mut group = Group::new(2);
+    group.elect(1);
+    group.propose(1, "acknowledged");
+    group.join(Member::new(2, &[1, 2]));
+    group.tick(1, 1);
+    group[1].restart();
+    group.run(100);
+    assert_eq!(group.leader(), None);
+
+    group.isolate(2);
+    group[1].restart();
+    group[1].recover_lost_quorum().unwrap();
+    group.run_to_leader();
+    group.propose(1, "later");
+    assert_eq!(group[1].payloads(), ["acknowledged", "later"]);
 }
 
 /// The warnings that a node has kept since its start.

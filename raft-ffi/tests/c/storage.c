@@ -139,10 +139,11 @@ static void a_member_that_is_behind_the_log_gets_the_snapshot(void)
     strcpy(behind->text, "abc");
     behind->applied = snapshot->index;
     raftcore_snapshot_destroy(snapshot);
-    CHECK_STATUS(raftcore_node_create(&config, behind->storage, &behind->node, &error),
-                 RAFTCORE_ERR_CONFIG);
-    CHECK_EQ(error.detail, RAFTCORE_CONFIG_APPLIED);
-    CHECK(strstr(error.message, "pass its index, 7,") && !strstr(error.message, "[...]"));
+    raftcore_error refusal = {.struct_size = sizeof refusal};
+    CHECK_EQ(raftcore_node_create(&config, behind->storage, &behind->node, &refusal),
+             RAFTCORE_ERR_CONFIG);
+    CHECK_EQ(refusal.detail, RAFTCORE_CONFIG_APPLIED);
+    CHECK(strstr(refusal.message, "pass its index, 7,") && !strstr(refusal.message, "[...]"));
     config.applied = behind->applied;
     OK(raftcore_node_create(&config, behind->storage, &behind->node, &error));
     settle(&cluster);
