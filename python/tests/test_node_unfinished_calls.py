@@ -89,6 +89,31 @@ def test_a_persist_that_returns_unfinished_work_stops_the_node_before_it_applies
     assert machine.log == []
 
 
+@both_nodes
+def test_a_persist_that_only_looks_asynchronous_is_accepted(propose):
+    class Blocking:
+        func = staticmethod(coroutine)
+
+        def __call__(self, ready):
+            done = Future()
+            done.set_result(asyncio.run(self.func(ready)))
+            return done
+
+    storage = Lists()
+    storage.persist = Blocking()
+    assert propose(storage=storage) == 1
+
+
+@both_nodes
+def test_a_persist_that_returns_a_failed_future_stops_the_node(propose):
+    storage, failed = Lists(), Future()
+    failed.set_exception(OSError("the disk has failed"))
+    storage.persist = lambda ready: failed
+    with pytest.raises(raft.StoppedError) as caught:
+        propose(storage=storage)
+    assert caught.value.__cause__ is failed.exception()
+
+
 @run
 async def test_a_storage_that_waits_for_its_coroutines_keeps_its_writes():
     loop, lists = asyncio.get_running_loop(), Lists()

@@ -6,6 +6,7 @@ import errno
 import logging
 from collections.abc import Callable
 from concurrent.futures import Future
+from types import MethodType
 from typing import Any, Protocol, runtime_checkable
 
 from .._enums import FolderErrorReason
@@ -39,7 +40,7 @@ class Storage(Protocol):
     its methods, one at a time, and never while a callback of the node runs or is suspended.
 
     The methods must finish their work before they return. The node refuses `async def`, `yield`,
-    and a result that is an awaitable or a future, with TypeError.
+    and a result that is an awaitable or a pending future, with TypeError.
 
     If the storage shares no connection, database or other data with the callbacks, give it the
     attribute `shares_nothing = True`. `persist` and the callbacks then do not wait for each other.
@@ -102,8 +103,10 @@ class NodeLog:
             self._read = storage
         else:
             self._own = storage
-            check_not_async("the storage's `persist`", storage.persist, _BLOCKING_CURE)
-            check_not_generator("the storage's `persist`", storage.persist)
+            # Other callables, such as adapters and mocks, are judged by their result.
+            if isinstance(storage.persist, MethodType):
+                check_not_async("the storage's `persist`", storage.persist, _BLOCKING_CURE)
+                check_not_generator("the storage's `persist`", storage.persist)
         may_share = self._own is not None and not _shares_nothing(storage)
         self.turns = Turns(tick_seconds) if may_share else None
         self._folder = storage.folder if isinstance(storage, DurableStorage) else None
