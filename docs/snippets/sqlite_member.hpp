@@ -51,8 +51,8 @@ public:
     }
 
     // ANCHOR: changed
-    raftcore::result<> changed(const raftcore::membership &now, uint64_t index,
-                               const raftcore::conf_change &change) override
+    raftcore::result<> changed_at(const raftcore::membership &now, uint64_t index,
+                                  const raftcore::conf_change &change) override
     {
         members_ = now;
         for (const raftcore_conf_change_step &step : change.steps()) {

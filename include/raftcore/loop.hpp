@@ -31,11 +31,11 @@ public:
     /// the resulting membership: store it in the next snapshot, or with `index` in your own state.
     /// A change that cannot be applied leaves the membership as it was. The call is left out if a
     /// received snapshot or the stored membership already contains the change.
-    virtual result<> changed(const membership &now, uint64_t /* index */, const conf_change &)
+    virtual result<> changed_at(const membership &now, uint64_t /* index */, const conf_change &)
     {
         return changed(now);
     }
-    /// The short form, which the function above calls unless you override that one.
+    /// The short form, which `changed_at` calls unless you override that.
     virtual result<> changed(const membership &) { return {}; }
     /// Serves a linearizable read. Called once all entries up to its read index are applied.
     virtual void answer(std::string_view /* context of the read */) {}
@@ -126,7 +126,7 @@ private:
         // Every node skips a change that it cannot decode, so that must not end the loop.
         const result<conf_change> change = conf_change::decode(one.kind, one.data);
         if (!change && !change.error().is_refused()) return change.error();
-        return application_.changed(**now, one.index, change ? *change : conf_change());
+        return application_.changed_at(**now, one.index, change ? *change : conf_change());
     }
 
     /// Serves the pending reads whose index has been applied.

@@ -86,15 +86,15 @@ static void an_error_of_the_application_ends_the_loop()
     }
 }
 
-/// An application that overrides the long form of `changed`.
+/// An application that overrides `changed_at`.
 struct change_recorder : raftcore::application {
     std::vector<std::string> changes;
 
     void send(const raftcore::message &) override {}
     result<> restore(const raftcore::snapshot &) override { return {}; }
     result<> apply(const raftcore::entry &) override { return {}; }
-    result<> changed(const raftcore::membership &now, uint64_t index,
-                     const raftcore::conf_change &change) override
+    result<> changed_at(const raftcore::membership &now, uint64_t index,
+                        const raftcore::conf_change &change) override
     {
         std::string line = std::to_string(index) + ":";
         for (const auto &step : change.steps()) line += " node " + std::to_string(step.node);
