@@ -193,6 +193,14 @@ impl Ready {
     }
 }
 
+/// The id of a `Ready`, or of the Ready that a `StorageAppend` comes from.
+pub(crate) fn id_of(what: &Bound<'_, PyAny>) -> PyResult<ReadyId> {
+    match what.cast::<Ready>() {
+        Ok(ready) => Ok(ready.get().id()),
+        Err(_) => Ok(what.cast::<StorageAppend>()?.get().ready),
+    }
+}
+
 fn list<'py>(
     py: Python<'py>,
     cell: &Lazy<entry::Entries>,

@@ -15,8 +15,8 @@ use raftcore::{
 use super::durable::{DurableStorage, GroupReader};
 use super::entry;
 use super::log::warn_of_storage;
-use super::ready::{Ready, StorageAppend};
-use super::write_order::{WriteOrder, id_of};
+use super::ready::{Ready, StorageAppend, id_of};
+use super::write_order::WriteOrder;
 use super::{snapshot, values};
 use crate::common::buffer::Blob;
 use crate::common::errors::{Raised, exception, guarded, raise_storage};

@@ -3,7 +3,6 @@
 
 use pyo3::prelude::*;
 
-use super::ready::{Ready, StorageAppend};
 use crate::common::errors::plain;
 
 /// Identifies a Ready within this process. A later Ready of the same node, and every Ready of a
@@ -54,13 +53,5 @@ impl WriteOrder {
 
     pub(crate) fn on_written(&mut self, ready: ReadyId) {
         self.last = self.last.max(ready);
-    }
-}
-
-/// The id of a `Ready`, or of the Ready that a `StorageAppend` comes from.
-pub(crate) fn id_of(what: &Bound<'_, PyAny>) -> PyResult<ReadyId> {
-    match what.cast::<Ready>() {
-        Ok(ready) => Ok(ready.get().id()),
-        Err(_) => Ok(what.cast::<StorageAppend>()?.get().ready),
     }
 }
