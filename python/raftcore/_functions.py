@@ -1,7 +1,6 @@
 """Helpers that reject a callback if it is a coroutine or generator function, or returns what such a
 function returns. Calling such a function does not run its body."""
 
-lazy import asyncio
 lazy import inspect
 lazy from collections.abc import Coroutine
 lazy from concurrent.futures import Future
@@ -33,14 +32,9 @@ def check_not_coroutine(name: str, result: object, cure: str) -> None:
 def check_finished(name: str, result: object, cure: str) -> None:
     """Raise TypeError if a callback's result stands for work that may still be undone."""
     check_not_coroutine(name, result, cure)
-    if result is None:
-        return
-    if isinstance(result, Future | asyncio.Future) and result.done():
-        result.result()  # Raises the exception of work that has failed.
-        return
+    kind = type(result).__name__
     is_deferred = isinstance(result, Future | GeneratorType | AsyncGeneratorType)
     if is_deferred or inspect.isawaitable(result):
-        kind = type(result).__name__
         raise TypeError(f"{name} returned unfinished work, of type {kind}: {cure}")
 
 

@@ -210,13 +210,26 @@ async def test_the_state_matches_the_applied_index_when_a_proposal_returns():
 def test_compact_refuses_an_entry_that_apply_has_not_got():
     def apply(entry):
         if entry.data == b"first":
-            with pytest.raises(raft.UsageError, match="entry 3 is not applied.*which is 1"):
+            with pytest.raises(raft.UsageError, match=r"entry 3 is not applied.*which is 1"):
                 node.compact(node.storage.last_index(), b"first")
             return node.compact(entry.index, b"first").index
 
     with single(apply, kind=raft_threading.Node) as node:
         node.wait_for_leader(20)
         assert node.propose_many([b"first", b"second"]).result(20) == [2, None]
+
+
+def test_compact_accepts_a_state_that_is_ahead_of_the_replay():
+    def apply(entry):
+        if entry.index == 1:
+            made.append(node.compact(3, b"x,x,x", keep=100).index)
+
+    made = []
+    node = raft_threading.Node(raft.Config(id=1), storage=compacted_storage(0), apply=apply)
+    with node:
+        node.wait_for_leader(60)
+        node.propose(b"x").result(60)
+    assert made == [3]
 
 
 def test_compact_from_another_thread_warns_if_the_node_has_moved_on(caplog):
@@ -243,7 +256,7 @@ def compacted_storage(compacted, data=b"x,x"):
 @pytest.mark.parametrize(("compacted", "data"), [(2, b"x,x"), (1, b"x,x"), (1, b"")])
 def test_a_start_is_refused_if_the_state_lacks_compacted_entries(compacted, data):
     storage = compacted_storage(compacted, data)
-    with pytest.raises(raft.ConfigError, match="(?s)its index, 2, as applied.*`restore` callback"):
+    with pytest.raises(raft.ConfigError, match=r"(?s)its index, 2, as applied.*`restore` callback"):
         raft_threading.Node(raft.Config(id=1), storage=storage, apply=len_of_data).start()
 
 

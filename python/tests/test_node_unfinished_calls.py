@@ -78,8 +78,16 @@ def test_a_storage_method_that_a_call_does_not_run_is_refused_at_the_start(propo
         propose(storage=storage)
 
 
+def submitted_coroutine():
+    done = Future()
+    done.set_result(coroutine())
+    return done
+
+
 @both_nodes
-@pytest.mark.parametrize("work", [coroutine, generator, async_generator, Awaitable, Future])
+@pytest.mark.parametrize(
+    "work", [coroutine, generator, async_generator, Awaitable, Future, submitted_coroutine]
+)
 def test_a_persist_that_returns_unfinished_work_stops_the_node_before_it_applies(propose, work):
     storage, machine = Lists(), Counter()
     storage.persist = lambda ready: work()

@@ -7,7 +7,7 @@ import logging
 from collections.abc import Callable
 from concurrent.futures import Future
 from types import MethodType
-from typing import Any, Protocol, runtime_checkable
+from typing import Any, Protocol, cast, runtime_checkable
 
 from .._enums import FolderErrorReason
 from .._errors import ConfigError, FolderError, StoppedError
@@ -65,6 +65,14 @@ class Storage(Protocol):
         If `ready.must_sync` is set, sync before returning. An exception stops the node.
         """
         ...
+
+
+def _outcome(result: object) -> object:
+    """Return the result of a finished future, or raise its exception. Return other values as they
+    are."""
+    future = cast("Future[object]", result)
+    is_done = isinstance(result, Future | asyncio.Future) and future.done()
+    return _outcome(future.result()) if is_done else future
 
 
 def _shares_nothing(storage: Any) -> bool:
@@ -188,7 +196,7 @@ class NodeLog:
         if self._own is not None:
             async with self.turns or contextlib.nullcontext():
                 result = await self._in_thread(self._own.persist, ready)
-            check_finished("the storage's `persist`", result, _BLOCKING_CURE)
+            check_finished("the storage's `persist`", _outcome(result), _BLOCKING_CURE)
         log, folder = self.read, self._folder
         if not isinstance(log, DurableStorage) or folder is None or not ready.must_sync:
             log.persist(ready)
