@@ -20,8 +20,9 @@ pub(super) struct Outstanding {
     /// The last entry that must be in the storage before `advance`; index zero if the whole log was
     /// already durable.
     written: Position,
-    /// The snapshot that must be in the storage before `advance`.
-    snapshot: Option<Position>,
+    /// The snapshot that must be in the storage before `advance`. It is rare, so it is boxed to
+    /// keep the node small.
+    snapshot: Option<Box<Position>>,
     /// The number of bytes to subtract from the leader's `uncommitted_bytes` counter once this
     /// Ready's committed entries are applied.
     uncommitted_bytes: u64,
@@ -132,7 +133,7 @@ impl<S: Storage> Node<S> {
             outstanding.written = core.log.last();
         }
         if let Some(snapshot) = &ready.snapshot {
-            outstanding.snapshot = Some(snapshot.position);
+            outstanding.snapshot = Some(Box::new(snapshot.position));
         }
     }
 
@@ -172,7 +173,7 @@ impl<S: Storage> Node<S> {
     /// Checks that the storage contains the outstanding Ready's entries and snapshot.
     fn check_written(&self) -> Result<(), Error> {
         let storage = self.storage();
-        if let Some(expected) = self.outstanding.snapshot {
+        if let Some(&expected) = self.outstanding.snapshot.as_deref() {
             let first = storage.first_index()?;
             if first <= expected.index {
                 return Err(Misuse::SnapshotNotPersisted { expected, first }.into());

@@ -28,7 +28,7 @@ fn node_struct_stays_small() {
         assert!(bytes <= most, "{what} takes {bytes} bytes, more than {most}");
     };
     let storage = size_of::<MemoryStorage>();
-    check("a node without its storage", size_of::<Node<MemoryStorage>>() - storage, 872);
+    check("a node without its storage", size_of::<Node<MemoryStorage>>() - storage, 856);
     check("a storage", storage, 112);
     check("a message", size_of::<Message>(), 72);
 }
