@@ -467,14 +467,15 @@ class Node:
         Prefer the `snapshot` callback. `data` must contain exactly the entries up to `index`, and
         while `apply` runs or is suspended, the state can be one entry ahead of `applied`. With a
         DurableStorage, `compact` blocks while it writes the snapshot. With `apply`, raises
-        UsageError if the state cannot contain the entry at `index` yet.
+        UsageError if `index` is beyond `applied` and the entry that `apply` is working on.
         """
         raw, begun = self._open(), self.applied + self._applier.is_in_apply
-        # A state on disk, or one that a received snapshot is restoring, can be ahead of `applied`.
-        highest = max(begun, self._stored_until or 0, self._log.read.first_index() - 1)
+        # A state that a received snapshot is restoring can be ahead of `applied`.
+        highest = max(begun, self._log.read.first_index() - 1)
         if self._callbacks.apply is not None and index > highest:
             cure = f"pass the index of the last applied entry, which is {self.applied}"
-            raise UsageError(f"entry {index} is not applied: {cure}")
+            own = "If your state is on disk, start the node with its index as `Config.applied`"
+            raise UsageError(f"entry {index} is not applied: {cure}. {own}")
         snapshot = self._compactor.compact(raw, index, data, keep)
         if self._applier.is_in_apply and index == self.applied:
             self._compactor.warn_of_later_state(index)

@@ -219,17 +219,21 @@ def test_compact_refuses_an_entry_that_apply_has_not_got():
         assert node.propose_many([b"first", b"second"]).result(20) == [2, None]
 
 
-def test_compact_accepts_a_state_that_is_ahead_of_the_replay():
+def test_compact_ahead_of_the_replay_is_refused_until_the_state_names_its_index():
     def apply(entry):
         if entry.index == 1:
-            made.append(node.compact(3, b"x,x,x", keep=100).index)
+            with pytest.raises(raft.UsageError, match=r"entry 3 is not applied.*`Config.applied`"):
+                node.compact(3, b"x,x,x")
+        return entry.index
 
-    made = []
-    node = raft_threading.Node(raft.Config(id=1), storage=compacted_storage(0), apply=apply)
+    storage = compacted_storage(0)
+    node = raft_threading.Node(raft.Config(id=1), storage=storage, apply=apply)
     with node:
         node.wait_for_leader(60)
-        node.propose(b"x").result(60)
-    assert made == [3]
+        assert node.propose(b"x").result(60) == 5
+    assert storage.snapshot().index == 2
+    with raft_threading.Node(raft.Config(id=1, applied=3), storage=storage, apply=apply) as node:
+        assert node.compact(3, b"x,x,x").index == 3
 
 
 def test_compact_from_another_thread_warns_if_the_node_has_moved_on(caplog):
