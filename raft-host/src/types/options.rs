@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::types::address::Address;
 use crate::types::event::Event;
 use crate::types::tls::Tls;
 
@@ -196,6 +197,12 @@ impl Options {
     /// Whether this host is a founder of a group with these initial members.
     pub(crate) fn founds(&self, members: &BTreeMap<u64, String>) -> bool {
         members.contains_key(&self.id) && self.first_start != FirstStart::Join
+    }
+
+    /// Whether all of `members`, and the `address` that this host advertises, are written as
+    /// loopback addresses. Such a cluster runs on one machine.
+    pub(crate) fn is_on_loopback(&self, address: &str) -> bool {
+        self.members.values().map(String::as_str).chain([address]).all(Address::is_loopback)
     }
 
     pub(crate) const fn is_network_allowed(&self) -> bool {

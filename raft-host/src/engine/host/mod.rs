@@ -35,7 +35,6 @@ use super::queues::pages::Pages;
 use super::shared_status::SharedStatus;
 use super::snapshots::incoming::Incoming;
 use crate::engine::replay_file::ReplayFile;
-use crate::types::address::Address;
 use crate::types::error::Error;
 use crate::types::event::Event;
 use crate::types::options::{FirstStart, Options};
@@ -183,8 +182,7 @@ fn founding_wait(options: &Options, address: &str) -> Option<Duration> {
         return None;
     }
     let wait = options.election_timeout * 5 / 2;
-    let mut addresses = options.members.values().map(String::as_str).chain([address]);
-    Some(if addresses.all(Address::is_loopback) { wait } else { wait.max(MIN_FOUNDING_WAIT) })
+    Some(if options.is_on_loopback(address) { wait } else { wait.max(MIN_FOUNDING_WAIT) })
 }
 
 impl Engine {
