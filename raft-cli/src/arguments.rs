@@ -36,9 +36,10 @@ impl Arguments<'_> {
         self.value("FOLDER")
     }
 
-    /// The values of `--group`, sorted. Empty if the option was not given.
+    /// The values of `--group`, sorted. Empty if the option was not given, or the command lacks it.
     pub(crate) fn groups(&self) -> Vec<u64> {
-        let mut groups = self.values("group");
+        let given = self.0.try_get_many("group").unwrap_or_default();
+        let mut groups: Vec<u64> = given.into_iter().flatten().copied().collect();
         groups.sort_unstable();
         groups.dedup();
         groups
@@ -58,6 +59,7 @@ pub(crate) fn command() -> Command {
         .after_help(format!("Exit codes:{}", codes.collect::<String>()))
         .arg(global(flag("json", "Write one JSON object to standard output")))
         .arg(global(flag("yes", "Confirm without a prompt").short('y')))
+        .subcommand(found())
         .subcommands(probes())
         .subcommands([members(), leader()])
         .subcommands(maintenance())
@@ -68,6 +70,16 @@ pub(crate) fn command() -> Command {
                 .arg(required("SHELL", "The shell").value_parser(value_parser!(Shell))),
         )
         .subcommand(Command::new("manual").about("Print the manual page, for `man -l -`"))
+}
+
+fn found() -> Command {
+    let timeout = option("timeout", "SECONDS", "How long to wait for the other founders");
+    on_host("found", "Found the new groups that wait on this host; type it once, on one founder")
+        .after_help(
+            "Never put this command into a unit, a manifest or a hook. Founders that have lost \
+             their folders would then found a second, empty cluster.",
+        )
+        .arg(timeout.value_parser(seconds).default_value("60"))
 }
 
 fn probes() -> [Command; 4] {

@@ -29,7 +29,7 @@ use std::ffi::OsString;
 use clap::ArgMatches;
 
 use arguments::Arguments;
-use commands::{backup, keep, log, maintenance, members, probes, recover, restore, status};
+use commands::{backup, found, keep, log, maintenance, members, probes, recover, restore, status};
 use failure::{Code, Failure, Result};
 use output::Output;
 
@@ -63,6 +63,7 @@ fn dispatch(mut matches: &ArgMatches) -> Result<Output> {
     }
     let arguments = &Arguments(matches);
     match words[..] {
+        ["found"] => found::found(arguments),
         ["status"] => status::status(arguments),
         ["ready"] => probes::ready(arguments),
         ["alive"] => probes::alive(arguments),

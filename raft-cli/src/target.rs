@@ -29,7 +29,7 @@ pub(crate) enum Target {
 
 impl Target {
     /// Finds the host of the data folder in `arguments`, whether it is running or stopped. Only for
-    /// CLI commands that accept the options `--group` and `--timeout`.
+    /// CLI commands that accept the option `--timeout`.
     pub(crate) fn find(arguments: &Arguments<'_>) -> Result<Self> {
         match Self::find_within(arguments, arguments.timeout())? {
             Self::Running(running) => running.with_all_groups().map(Self::Running),

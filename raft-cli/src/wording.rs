@@ -33,6 +33,7 @@ fn may_name_call(message: &str) -> bool {
     let words = words.join(" ");
     // Another host's refusal follows one of these introductions.
     let own = words
+        .trim_start_matches("group cannot be founded: ")
         .trim_start_matches("at ")
         .trim_start_matches("refused: ")
         .trim_start_matches("host cannot join: ");
@@ -42,6 +43,11 @@ fn may_name_call(message: &str) -> bool {
 /// Whether the library recommends `add_member` in this message.
 pub(crate) fn advises_adding(message: &str) -> bool {
     may_name_call(message) && message.contains("add_member")
+}
+
+/// Whether this is the warning of a founder that waits for `raftcore found`.
+pub(crate) fn advises_founding(message: &str) -> bool {
+    message.starts_with("not founded: ")
 }
 
 /// Replaces the calls that the library recommends by the tool's commands.

@@ -44,6 +44,19 @@ pub(super) fn lacks_quorum(group: &Status) -> bool {
     is_running && (group.leader.is_none() || is_quorum_lost(group))
 }
 
+/// Returns the advice for groups that wait for `raftcore found`.
+pub(super) fn about_founding(host: &HostStatus, folder: &Path) -> Option<String> {
+    (!host.unfounded_groups.is_empty()).then(|| {
+        format!(
+            "{}: not founded. If this is the first start, run `raftcore found {}` once, on one \
+             founder. Otherwise check this host's folder and volume instead, and start the other \
+             hosts.",
+            named("Group", &host.unfounded_groups),
+            shell::path(folder)
+        )
+    })
+}
+
 /// Returns advice for the operator about members that have lost their disk or are unreachable.
 /// Groups with the same trouble share one line.
 pub(super) fn about_members(host: &HostStatus, folder: &Path) -> Vec<String> {

@@ -14,7 +14,7 @@ use crate::output::{Output, all_named, cell, named, table};
 use crate::running::{Running, find_group};
 use crate::stopped::Stopped;
 use crate::target::Target;
-use crate::wording::{advises_adding, for_tool};
+use crate::wording::{advises_adding, advises_founding, for_tool};
 
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// Warn about a certificate that expires within this many days. The alert rules in examples/deploy
@@ -86,6 +86,7 @@ fn of_running(running: &Running) -> Output {
     let header = ["group", "state", "leader", "term", "commit", "applied", "commands", "version"];
     let mut json = json!(status);
     json["is_running"] = true.into();
+    json.as_object_mut().and_then(|fields| fields.remove("unfounded_groups"));
     let mut output = Output::new(json)
         .line(format!("Host {host} runs at {address}. Groups that are ready: {ready} of {count}."))
         .lines(preferred_leaders(&status.preferred_leaders))
@@ -96,6 +97,7 @@ fn of_running(running: &Running) -> Output {
         output = output.line("").lines(member_table(groups));
     }
     let remarks = groups.iter().flat_map(remarks);
+    let remarks = advice::about_founding(status, &running.folder).into_iter().chain(remarks);
     let advice = advice::about_members(status, &running.folder);
     output.paragraph(remarks.chain(advice).collect()).paragraph(troubles(status))
 }
@@ -143,10 +145,11 @@ fn troubles(status: &HostStatus) -> Vec<String> {
     let connections =
         connections.map(|it| line(format!("Host {}", it.host), it.seconds_ago, &it.text));
     // Hide a warning that recommends `add_member` if its group has since lost its quorum, because a
-    // member cannot be added without a quorum.
+    // member cannot be added without a quorum. The advice to found has its own line while it holds.
     let is_outdated = |it: &Warning| {
-        advises_adding(&it.text)
-            && find_group(&status.groups, it.group).is_some_and(advice::lacks_quorum)
+        advises_founding(&it.text)
+            || advises_adding(&it.text)
+                && find_group(&status.groups, it.group).is_some_and(advice::lacks_quorum)
     };
     let warnings = status.warnings.iter().filter(|it| !is_outdated(it)).map(|it| {
         let subject = match it.group {
@@ -197,6 +200,8 @@ pub(super) fn state(group: &Status, host: &HostStatus) -> String {
         "stalled".to_owned()
     } else if !group.waits_for.is_empty() {
         format!("waits for {}", named("host", &group.waits_for))
+    } else if host.unfounded_groups.binary_search(&group.group).is_ok() {
+        "not founded".to_owned()
     } else if group.member == 0 {
         "no member".to_owned()
     } else if group.leader.is_none() {

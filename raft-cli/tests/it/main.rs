@@ -6,6 +6,7 @@ mod backups;
 mod certificates;
 mod channel;
 mod crashes;
+mod founding;
 mod growth;
 mod interruptions;
 mod keep;

@@ -92,6 +92,7 @@ fn has_ended(socket: &Socket) -> bool {
 
 fn start(call: &Call, group: &Group, socket: &Arc<Socket>, done: Callback) {
     match call {
+        Call::Found => group.start(Ask::Found, Box::new(|it| nothing(done)(it.map(drop)))),
         Call::AddMember(host, address) => group.add_member_with(*host, address, number(done)),
         Call::AddLearner(host, address) => group.add_learner_with(*host, address, number(done)),
         Call::WaitUntilAt(host, address) => {

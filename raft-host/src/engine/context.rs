@@ -10,6 +10,7 @@ use raftcore::Ready;
 use super::disk::Disk;
 use super::formats::frame::Frame;
 use super::ids::{Endpoint, GroupId, HostId, mix};
+use super::membership::orders::Orders;
 use super::outbox::Outbox;
 use super::peers::{Clocks, Peers};
 use super::queues::pages::Pages;
@@ -44,6 +45,7 @@ pub(crate) struct Context {
     pub(crate) replay: Option<Arc<ReplayFile>>,
     pub(crate) disk: Disk,
     pub(crate) peers: Peers,
+    pub(crate) orders: Orders,
     pub(crate) snapshots: Outgoing,
     /// Only a limited number of groups may save a snapshot at the same time; the others wait.
     /// The next field does the same for restoring a snapshot.

@@ -129,6 +129,9 @@ pub enum Ask {
     /// Transfer leadership away from this host in all groups. The call completes when the transfers
     /// are done.
     CloseHost,
+    /// An operator's order to found all groups that wait on this host. Its group id is 0. The call
+    /// completes when they exist, and the order lapses when the call ends.
+    Found,
     Propose(CommandKind, Vec<u8>),
     ProposeOnce {
         id: Box<[u8]>,

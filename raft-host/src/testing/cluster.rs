@@ -131,6 +131,8 @@ impl Cluster {
     ) -> Result<Arc<Link>, Error> {
         let mut options = Options::new(id, (1..=self.size()).map(|id| (id, address_text(id))));
         options.first_start = FirstStart::Found;
+        // No earlier cluster can know these hosts. A random port says so, and spares the wait.
+        options.listen = Some(":0".to_owned());
         options.allow_unencrypted_network = true;
         // Snapshot often, so that a member that misses a few commands needs a snapshot.
         options.snapshot_entries = self.world.random.between(4, 40);

@@ -110,8 +110,8 @@ impl Contact {
     }
 }
 
-/// A request from the CLI to a running host. Each variant except `Status` calls the `Group` method
-/// of the same name.
+/// A request from the CLI to a running host. Each variant except `Status` and `Found` calls the
+/// `Group` method of the same name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the methods of `Group` document these variants")]
 pub enum Call {
@@ -119,6 +119,8 @@ pub enum Call {
     /// group. The status covers those requested groups that are open. If the request names no
     /// group, it covers all groups.
     Status,
+    /// Orders the founding of all groups that wait on the host. Its only group is 0.
+    Found,
     AddMember(u64, String),
     AddLearner(u64, String),
     WaitUntilAt(u64, String),
@@ -170,6 +172,7 @@ impl Request {
             Call::FailedCommand => (12, 0, 0, ""),
             Call::SkipCommand(index) => (13, *index, 0, ""),
             Call::Backup { is_local } => (14, u64::from(*is_local), 0, ""),
+            Call::Found => (15, 0, 0, ""),
         };
         let mut body = Vec::new();
         let timeout = u64::try_from(self.timeout.as_millis()).unwrap_or(u64::MAX);
@@ -206,6 +209,7 @@ impl Request {
             12 => Call::FailedCommand,
             13 => Call::SkipCommand(first),
             14 => Call::Backup { is_local: first != 0 },
+            15 => Call::Found,
             _ => return None,
         };
         let limit = if matches!(call, Call::Backup { .. }) { 1 } else { MAX_GROUPS };
@@ -241,6 +245,10 @@ pub struct HostStatus {
     pub unopened_groups: Vec<u64>,
     /// The open groups of which this host is no longer a member, sorted.
     pub left_groups: Vec<u64>,
+    /// The groups that wait for `raftcore found`, sorted. Hosts of 0.1.9 do not send this, and the
+    /// tool does not print it.
+    #[serde(default)]
+    pub unfounded_groups: Vec<u64>,
     /// The option `preferred_leaders`.
     pub preferred_leaders: Vec<u64>,
 }

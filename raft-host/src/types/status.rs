@@ -49,6 +49,9 @@ pub struct Status {
     /// The size of the table of request ids, as a fraction of this host's `max_request_bytes`.
     #[serde(skip)]
     pub(crate) request_ids_ratio: f64,
+    /// Whether this host is a founder that waits for `raftcore found`.
+    #[serde(skip)]
+    pub(crate) awaits_order: bool,
 }
 
 impl Status {

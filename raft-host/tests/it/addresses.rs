@@ -3,7 +3,7 @@
 use std::net::{SocketAddr, TcpStream};
 use std::sync::atomic::Ordering;
 
-use raftcore_host::{Error, ErrorKind, Host};
+use raftcore_host::{Error, ErrorKind, FirstStart, Host};
 
 use crate::support::{Cluster, free_address, votes, wait_for};
 
@@ -86,6 +86,7 @@ fn all_interfaces_as_the_hosts_own_address_is_accepted_if_the_network_is_allowed
     let mut options = cluster.options(1);
     (options.listen, options.allow_unencrypted_network) = (None, true);
     options.members.insert(1, "0.0.0.0:0".to_owned());
+    options.first_start = FirstStart::Found;
     cluster.start_with(1, &options);
     cluster.group(1).propose("a").unwrap();
 }

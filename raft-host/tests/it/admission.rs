@@ -186,12 +186,15 @@ fn a_host_that_lists_too_few_initial_members_waits_until_its_list_is_corrected()
 
 #[test]
 fn a_founder_on_a_network_waits_long_enough_for_a_repeated_dial() {
-    for (address, timeout_millis, wait_millis) in
-        [("host-1:1", 300, 2500), ("host-1:1", 2000, 5000), ("127.0.0.1:1", 300, 750)]
-    {
+    for (address, first_start, timeout_millis, wait_millis) in [
+        ("host-1:1", FirstStart::Found, 300, 2500),
+        ("host-1:1", FirstStart::Found, 2000, 5000),
+        ("127.0.0.1:1", FirstStart::Auto, 300, 750),
+        ("127.0.0.1:1", FirstStart::Found, 300, 0),
+    ] {
         let [timeout, wait] = [timeout_millis, wait_millis].map(Duration::from_millis);
         let mut options = Options::new(1, [(1, address)]);
-        options.election_timeout = timeout;
+        (options.election_timeout, options.first_start) = (timeout, first_start);
         (options.log.segment_bytes, options.log.reserve_bytes) = (256 << 10, 256 << 10);
         let mut engines = Engines::on_disks(options, 1, BTreeMap::new());
         engines.start(1);

@@ -4,8 +4,8 @@ use std::io::{Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::time::{Duration, Instant};
 
+use raftcore_host::Event;
 use raftcore_host::engine::{Ask, CommandKind, Request, add_member};
-use raftcore_host::{Event, FirstStart};
 use raftcore_log::SimDisk;
 
 use crate::engines::{Engines, TICK};
@@ -226,7 +226,6 @@ fn a_groups_creator_does_not_create_it_again_after_losing_its_disk() {
     engines.stop(1);
     engines.disks.insert(1, SimDisk::new(99));
     engines.controls.remove(&1);
-    engines.options.first_start = FirstStart::Auto;
     engines.start(1);
     engines.run(10 * ELECTION_TIMEOUT);
     assert_eq!(engines.status(1).member, 0);

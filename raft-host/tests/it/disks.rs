@@ -69,9 +69,9 @@ fn command() -> Ask {
 }
 
 fn open(disk: &SimDisk, world: &mut Alone) -> Engine {
-    let options = Options::new(1, [(1, "here")]);
+    let options = Options::new(1, [(1, "localhost:1")]);
     let folder = Folder::open_on(Arc::new(disk.clone()), &options.log).unwrap();
-    let mut engine = Engine::new(&options, folder, "here", 1).unwrap();
+    let mut engine = Engine::new(&options, folder, "localhost:1", 1).unwrap();
     for group in [1, 2] {
         let opened = world.ask(&mut engine, group, Ask::open(Box::new(List::default())));
         assert_eq!(opened, Some(Ok(Vec::new())));

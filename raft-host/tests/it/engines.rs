@@ -271,9 +271,6 @@ impl Engines {
     pub(crate) fn start_without_groups(&mut self, host: u64) {
         let mut options = self.options.clone();
         options.id = host;
-        if !options.members.contains_key(&host) {
-            options.first_start = FirstStart::Join;
-        }
         let disk = self.disks.entry(host).or_insert_with(|| SimDisk::new(host));
         let mut side = Side::open(&options, disk, self.calls);
         side.outside.now = self.now;

@@ -20,6 +20,7 @@ mod durable;
 mod engines;
 mod flow;
 mod folders;
+mod founding;
 mod futures;
 mod groups;
 mod health;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::BytesMut;
 use raftcore_host::engine::{Ask, Done, Engine, Environment, Job, Request, SyncJob};
 use raftcore_host::testing::parts::is_slow_sync;
-use raftcore_host::{Answer, Event, Metrics, Options, StateMachine};
+use raftcore_host::{Answer, Event, FirstStart, Metrics, Options, StateMachine};
 use raftcore_log::{Folder, SimDisk};
 
 pub(crate) const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
@@ -132,6 +132,7 @@ impl Side {
     pub(crate) fn new<M: StateMachine + Default + 'static>(id: u64) -> Self {
         let mut options = Options::new(id, [(1, "one"), (2, "two")]);
         options.election_timeout = ELECTION_TIMEOUT;
+        options.first_start = FirstStart::Found;
         options.max_waiting_bytes = 10_000;
         (options.log.segment_bytes, options.log.reserve_bytes) = (32 << 10, 32 << 10);
         let mut side = Self::open(&options, &SimDisk::new(id), id);

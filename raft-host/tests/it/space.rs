@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use raftcore_host::engine::{Ask, CommandKind, Job, Reader};
-use raftcore_host::{Answer, ErrorKind, FirstStart, Health, Options};
+use raftcore_host::{Answer, ErrorKind, Health, Options};
 use raftcore_log::{Disk, SimDisk};
 
 use crate::engines::{Engines, TICK};
@@ -753,7 +753,7 @@ fn a_full_host_writes_no_bookkeeping_and_blocks_no_group_of_other_hosts() {
 
 #[test]
 fn a_new_group_names_a_connected_host_that_does_not_respond() {
-    let mut engines = Engines::founded_with(2, 1, |it| it.first_start = FirstStart::Auto);
+    let mut engines = Engines::founded(2);
     let (machine, members) = (Probe::boxed(&Arc::default()), [(1, "host-1:1".to_owned())].into());
     engines.during_one_turn(2, |engines| {
         engines.ask_in(2, 1, Ask::Open { machine, members: Some(Box::new(members)) });

@@ -20,6 +20,8 @@ pub(crate) struct Stored {
     pub(crate) others: BTreeMap<HostId, Vec<Incarnation>>,
     /// The groups that this host is a member of.
     pub(crate) identities: BTreeMap<GroupId, GroupIdentity>,
+    /// Whether this folder is a founder of one of those groups.
+    pub(crate) is_founder: bool,
 }
 
 /// What the records of a data folder's groups say about the folder.
@@ -106,7 +108,7 @@ impl Disk {
         }
         HostRecords::write_own(&disk.records, disk.incarnation)?;
         disk.sync()?;
-        Ok((disk, Stored { others: stored.others, identities }))
+        Ok((disk, Stored { others: stored.others, identities, is_founder: founder.is_some() }))
     }
 
     pub(crate) const fn incarnation(&self) -> Incarnation {

@@ -215,6 +215,12 @@ impl MemberIdentity {
 pub(crate) struct Founders(pub(crate) Vec<(HostId, Option<FolderId>)>);
 
 impl Founders {
+    /// The founders other than `own` whose folders are known.
+    pub(crate) fn others(&self, own: HostId) -> impl Iterator<Item = Endpoint> {
+        let others = self.0.iter().filter(move |(host, _)| *host != own);
+        others.filter_map(|&(host, folder)| Some(Endpoint { host, folder: folder? }))
+    }
+
     pub(crate) fn hosts(&self) -> impl Iterator<Item = HostId> + Clone + '_ {
         self.0.iter().map(|(host, _)| *host)
     }

@@ -13,7 +13,18 @@ use crate::engine::formats::frame::Frame;
 use crate::engine::formats::records::StoredObjection;
 use crate::engine::ids::{Endpoint, HostId, Route, mix};
 use crate::engine::membership::founding::{Founding, Objection};
+use crate::types::error::{Error, ErrorKind};
 use crate::types::event::Event;
+
+/// Why a founder waits for an operator's order. The calls that time out give this reason too, and
+/// C programs see only 256 bytes of it. raft-cli/src/wording.rs matches its beginning.
+const NOT_FOUNDED: &str = "not founded: if the group is new, run `raftcore found FOLDER` once, on \
+    one founder. If it has run before, check this host's folder and volume instead, and start the \
+    other hosts";
+/// The same for a host that the tool cannot reach.
+const NOT_FOUNDED_WITHOUT_TOOL: &str = "not founded: if the group is new, start one founder once \
+    with `first_start` set to found. If it has run before, check this host's folder and volume \
+    instead, and start the other hosts";
 
 pub(super) struct Founder {
     founding: Founding,
@@ -31,6 +42,16 @@ fn hash_of(members: &BTreeMap<u64, String>) -> u64 {
     let numbers =
         members.iter().flat_map(|(host, address)| address.bytes().map(u64::from).chain([*host]));
     numbers.fold(0, |hash, number| mix(hash ^ number))
+}
+
+/// Why a founder still waits, although it may found its group and no host has objected.
+const fn delay_reason(missing: &[u64]) -> &'static str {
+    if missing.is_empty() {
+        "no leader: on its first start, this host waits in case hosts of an earlier group with \
+         this id connect"
+    } else {
+        "the group waits for its founders, and for every connected host to respond"
+    }
 }
 
 /// Whether `sender` uses the same data folder as the currently connected peer with that host id.
@@ -84,14 +105,41 @@ impl Founder {
         stored.or_else(|| self.founding.objection().map(ToString::to_string))
     }
 
-    /// Like `objection`, but returns `None` if the only objection is that another host has a
-    /// different list of initial members. That objection is not final: the other host's list may be
-    /// the wrong one, and a restart of either host can fix the mismatch.
+    /// Like `objection`, but only one that is stored or [final](Objection::is_final).
     pub(super) fn final_objection(&self, pending_member: &PendingMember) -> Option<String> {
-        let is_about_lists =
-            matches!(self.founding.objection(), Some(Objection::OtherFounders { .. }));
+        let is_final = self.founding.objection().is_some_and(Objection::is_final);
         self.objection(pending_member)
-            .filter(|_| !is_about_lists || pending_member.records.objection.is_some())
+            .filter(|_| is_final || pending_member.records.objection.is_some())
+    }
+
+    /// The answer to an order, if a host has objected.
+    pub(super) fn refusal(&self, pending_member: &PendingMember) -> Option<Error> {
+        let objection = self.objection(pending_member)?;
+        // raft-cli/src/wording.rs matches the beginning of this message.
+        let reason = format!("group {} cannot be founded: {objection}", pending_member.group());
+        Some(Error::not_accepted(reason))
+    }
+
+    /// Whether this host needs an order that it does not have, and would accept one.
+    pub(super) fn awaits_order(&self, pending_member: &PendingMember, context: &Context) -> bool {
+        !context.orders.allow_founding(context.now()) && self.objection(pending_member).is_none()
+    }
+
+    /// The answer to an order that reaches its deadline.
+    pub(super) fn delay(&self, pending_member: &PendingMember, context: &Context) -> Error {
+        let missing = self.missing(context);
+        let group = pending_member.group();
+        let reason = format!("group {group} was not founded in time: {}", delay_reason(&missing));
+        context.peers.timeout_error(ErrorKind::NotAccepted, &reason, missing)
+    }
+
+    /// Asks all hosts again. An order can come long after their answers, and a founder may since
+    /// have stopped, or learned of an earlier group.
+    pub(super) fn confirm_again(&mut self, pending_member: &PendingMember, context: &mut Context) {
+        self.founding.forget_confirmations();
+        self.non_founders.clear();
+        self.next_query = Duration::ZERO;
+        self.ask(pending_member, context);
     }
 
     pub(super) fn tick(
@@ -112,16 +160,26 @@ impl Founder {
         }
         self.reported_missing = missing;
         let objection = self.objection(pending_member);
-        let reason = objection.as_deref().unwrap_or(if self.reported_missing.is_empty() {
-            "no leader: on its first start, this host waits in case hosts of an earlier group \
-             with this id connect"
+        let reason = if self.awaits_order(pending_member, context) {
+            self.advise_order(context)
         } else {
-            "the group waits for its founders, and for every connected host to respond"
-        });
+            objection.as_deref().unwrap_or(delay_reason(&self.reported_missing))
+        };
         let Context { peers, out, clocks, .. } = context;
         let explain = |kind| peers.timeout_error(kind, reason, self.reported_missing.clone());
         pending_member.calls.expire(clocks.now, peers, &[], out, explain);
         self.complete(pending_member, context)
+    }
+
+    /// Returns the advice to give an order. Also warns with it, once the other hosts have had the
+    /// time to object, or to found the group without an order.
+    fn advise_order(&self, context: &mut Context) -> &'static str {
+        let has_tool = cfg!(unix) && context.settings.options.control;
+        let advice = if has_tool { NOT_FOUNDED } else { NOT_FOUNDED_WITHOUT_TOOL };
+        if context.now() >= self.began + context.election_timeout() {
+            context.out.warn(context.now(), None, advice.to_owned());
+        }
+        advice
     }
 
     /// Sends a `FoundingQuery` to each founder that has not yet confirmed the group's creation.
@@ -155,9 +213,13 @@ impl Founder {
         }
     }
 
-    /// Completes the group's creation once two conditions hold. All founders have confirmed the
-    /// creation, and other hosts have had enough time to report that the group already exists.
+    /// Completes the group's creation once three conditions hold. This host has an order, if it
+    /// needs one. All founders have confirmed the creation. Other hosts have had enough time to
+    /// report that the group already exists.
     fn complete(&mut self, pending_member: &PendingMember, context: &Context) -> Option<Admission> {
+        if !context.orders.allow_founding(context.now()) {
+            return None;
+        }
         let member_identity = self
             .founding
             .member_identity()
@@ -192,7 +254,8 @@ impl Founder {
     }
 
     /// Persists the objection that a member of an existing group has raised against creating this
-    /// group. If an objection is already stored, does nothing.
+    /// group, and withdraws the confirmation that the other founders may already have. If an
+    /// objection is already stored, does nothing.
     fn store_objection(
         &self,
         objection: &Objection,
@@ -206,6 +269,11 @@ impl Founder {
             });
             pending_member.records.write(&pending_member.storage)?;
             context.disk.request_sync();
+            let group = pending_member.group();
+            for founder in self.founding.founders().others(context.host()) {
+                let view = self.founding.view(true);
+                context.send_after_sync(founder, Frame::FoundingAnswer { group, view });
+            }
         }
         Ok(())
     }
@@ -246,6 +314,9 @@ impl Founder {
         }
         if let Some(objection) = self.objection(pending_member) {
             context.warn(pending_member.group(), objection);
+        }
+        if let Some(refusal) = self.refusal(pending_member) {
+            context.orders.end_all(|| Err(refusal.clone()), &mut context.out);
         }
         Ok(self.complete(pending_member, context))
     }

@@ -212,6 +212,7 @@ impl Group {
             Phase::Founding(pending_member, founder) => Some(Status {
                 waits_for: founder.missing(context),
                 stopped: founder.final_objection(pending_member),
+                awaits_order: founder.awaits_order(pending_member, context),
                 ..empty
             }),
             Phase::Opening(_) | Phase::Joining(_) => Some(empty),
@@ -265,6 +266,11 @@ impl Group {
                 let message =
                     raftcore::wire::decode(message).map_err(|refusal| refusal.to_string())?;
                 self.become_member_if_claimed(sender, tag, &message, context);
+                if matches!(self.phase, Phase::Founding(..)) && !message.body.is_from_leader() {
+                    // A candidate has started the group, and its notice of that was lost. It may
+                    // need this host's vote, and this host may not found the group by itself.
+                    context.peers.send(sender.endpoint, &Frame::FoundingQuery { group: self.id });
+                }
                 self.with_running(context, |running, context| {
                     running.on_message(sender, tag, message, context)
                 });
@@ -296,6 +302,24 @@ impl Group {
         if let Phase::Founding(pending_member, _) | Phase::Joining(pending_member) = &self.phase {
             let admission = pending_member.on_message(sender, tag, message, context);
             self.admit(Ok(admission), context);
+        }
+    }
+
+    /// Why an order to found this group is refused, if a host has objected.
+    pub(crate) fn refusal_to_found(&self) -> Option<Error> {
+        let Phase::Founding(pending_member, founder) = &self.phase else { return None };
+        founder.refusal(pending_member)
+    }
+
+    /// Why this group is not founded yet. `None` unless this host waits as its founder.
+    pub(crate) fn delay_of_founding(&self, context: &Context) -> Option<Error> {
+        let Phase::Founding(pending_member, founder) = &self.phase else { return None };
+        Some(founder.delay(pending_member, context))
+    }
+
+    pub(crate) fn confirm_again(&mut self, context: &mut Context) {
+        if let Phase::Founding(pending_member, founder) = &mut self.phase {
+            founder.confirm_again(pending_member, context);
         }
     }
 
@@ -346,7 +370,10 @@ impl Group {
             admission.map(|admission| pending_member.become_member(admission, context)).transpose()
         });
         match started {
-            Ok(Some(running)) => self.phase = Phase::Running(running),
+            Ok(Some(running)) => {
+                self.phase = Phase::Running(running);
+                self.publish(context);
+            }
             Ok(None) => {}
             Err(failure) => self.end(&failure, context),
         }
@@ -391,6 +418,7 @@ impl Group {
         calls.fail(&error, &mut context.out);
         status.forget_leader();
         status.waits_for = Vec::new();
+        status.awaits_order = false;
         status.stopped = Some(reason.clone());
         status.is_resting = false;
         context.publish(status);

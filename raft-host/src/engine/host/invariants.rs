@@ -45,6 +45,7 @@ impl Engine {
         let waiting = groups.iter().flat_map(|group| group.callers());
         let closers = self.closing.iter().flat_map(|closing| closing.callers.iter().copied());
         let answered = self.context.out.answers().iter().map(|(call, _)| CallId(*call));
+        let waiting = waiting.chain(self.context.orders.callers());
         let mut calls: Vec<CallId> = waiting.chain(closers).flatten().chain(answered).collect();
         calls.sort_unstable();
         let twice = calls.windows(2).find(|pair| pair[0] == pair[1]);

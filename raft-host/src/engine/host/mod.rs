@@ -3,6 +3,7 @@
 
 mod balance;
 mod closing;
+mod founding;
 mod groups;
 mod inputs;
 mod invariants;
@@ -27,6 +28,7 @@ use super::formats::command::MAX_METADATA_BYTES;
 use super::group::Running;
 use super::ids::{ConnectionId, GroupId, HostId, mix};
 use super::jobs::Done;
+use super::membership::orders::Orders;
 use super::peers::directory::Directory;
 use super::peers::handshake::Local;
 use super::peers::known::Known;
@@ -147,13 +149,6 @@ fn check_options(options: &Options) -> Result<(), Error> {
     if options.verify_interval == Some(Duration::ZERO) {
         return Err(Error::misuse("`verify_interval` must be above zero"));
     }
-    if options.first_start == FirstStart::Found && !options.members.contains_key(&options.id) {
-        let id = options.id;
-        return Err(Error::misuse(format!(
-            "`first_start` is set to found (bootstrap the groups), but `members` does not list \
-             this host, {id}: add it to `members`, or change `first_start`"
-        )));
-    }
     if options
         .cluster
         .as_ref()
@@ -167,8 +162,8 @@ fn check_options(options: &Options) -> Result<(), Error> {
 }
 
 /// How long an initial member waits before it creates a new group. The group may already exist, and
-/// the wait gives its members time to connect. Returns `None` if the options show that the group
-/// cannot exist yet.
+/// the wait gives its members time to connect. Returns `None` if the options show that no member
+/// of an existing group can know this host's address, or say that a cluster on one machine is new.
 ///
 /// An initial member with an empty disk cannot tell whether this is its first start or it has lost
 /// its disk. So it waits in case an existing group contacts it. The wait is long enough for the
@@ -178,11 +173,12 @@ fn founding_wait(options: &Options, address: &str) -> Option<Duration> {
     let listen = options.listen_address();
     let is_port_random =
         options.address.is_none() && listen.is_some_and(|address| address.trim().ends_with(":0"));
-    if options.first_start == FirstStart::Found || is_port_random {
+    let is_on_loopback = options.is_on_loopback(address);
+    if is_port_random || options.first_start == FirstStart::Found && is_on_loopback {
         return None;
     }
     let wait = options.election_timeout * 5 / 2;
-    Some(if options.is_on_loopback(address) { wait } else { wait.max(MIN_FOUNDING_WAIT) })
+    Some(if is_on_loopback { wait } else { wait.max(MIN_FOUNDING_WAIT) })
 }
 
 impl Engine {
@@ -207,6 +203,9 @@ impl Engine {
         let mut peers =
             Peers::new(local, directory, Known::new(stored.others), options.election_timeout);
         peers.is_joining = peers.local.groups.is_empty() && !options.founds(&options.members);
+        let needs_order = options.first_start == FirstStart::Auto
+            && !options.is_on_loopback(address)
+            && !stored.is_founder;
         let address = Some(address.to_owned()).filter(|address| !address.is_empty());
         let context = Context {
             settings: Settings { options: options.clone(), address, founding_wait_ends: None },
@@ -214,6 +213,7 @@ impl Engine {
             replay: None,
             disk,
             peers,
+            orders: Orders::new(needs_order),
             snapshots: Default::default(),
             saves: Default::default(),
             restores: Default::default(),
@@ -326,6 +326,7 @@ impl Engine {
         if self.stopped.is_none() {
             let reason = self.stopped.insert(failure.to_string()).clone();
             self.context.out.shared_status.set_failure(&reason);
+            self.context.orders.end_all(|| Err(Error::stopped(&*reason)), &mut self.context.out);
             self.context.out.event(Event::Stopped { group: 0, reason });
             for id in self.groups.ids() {
                 let Some(group) = self.groups.touch(id) else { continue };

@@ -83,6 +83,7 @@ impl Engine {
                 self.begin_closing(call.caller, call.deadline);
                 Ok(())
             }
+            Ask::Found => self.order_founding(call.caller, call.deadline),
             Ask::Propose(kind, command) => self.propose(call, kind, command),
             Ask::ProposeOnce { id, command } => {
                 let options = &self.context.settings.options;
@@ -127,14 +128,20 @@ impl Engine {
                 self.context.out.answer(call.caller, Ok(Vec::new()));
                 Ok(())
             }
-            Ask::Withdraw(number) => {
-                self.groups.for_call(call.group)?.withdraw(CallId(number), &mut self.context);
-                self.context.out.answer(call.caller, Ok(Vec::new()));
-                Ok(())
-            }
+            Ask::Withdraw(number) => self.withdraw(call, CallId(number)),
             Ask::OpenSnapshot(slot) => self.open_snapshot(call, &slot),
             Ask::CheckSnapshot => self.pass_on(call, Running::check_snapshot),
         }
+    }
+
+    fn withdraw(&mut self, call: Call, withdrawn: CallId) -> Result<(), Error> {
+        if call.group == HOST_GROUP {
+            self.withdraw_order(withdrawn);
+        } else {
+            self.groups.for_call(call.group)?.withdraw(withdrawn, &mut self.context);
+        }
+        self.context.out.answer(call.caller, Ok(Vec::new()));
+        Ok(())
     }
 
     fn resign(&mut self, call: Call, term: u64, has_failed: bool) -> Result<(), Error> {

@@ -230,6 +230,7 @@ impl Engine {
         if std::mem::take(&mut self.context.peers.directory.has_changed) {
             self.groups.tick_all();
         }
+        self.continue_orders();
         self.move_leaders();
         self.groups.begin_tick();
         let is_room_wanted = std::mem::take(&mut self.context.disk.space.has_refused_claim);

@@ -3,7 +3,8 @@
 //! A founder with an empty data folder cannot tell whether it is new or has lost its disk, and with
 //! it its votes. So it starts the group only when three conditions hold. All founders have stored
 //! the same list of the founders' data folder ids. No connected host knows of an earlier group with
-//! this id. No connected host is creating the group with different founders.
+//! this id. No connected host is creating the group with different founders. On a network, one of
+//! the founders also needs the permission that `orders` describes.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -28,6 +29,8 @@ pub(crate) enum Objection {
     OtherFounders { reporter: HostId, founders: Vec<u64> },
     /// The data folder of a founder changed while the other founders were starting.
     FolderChanged(HostId),
+    /// This other founder has a final objection of its own.
+    Refused(HostId),
 }
 
 impl fmt::Display for Objection {
@@ -67,11 +70,22 @@ impl fmt::Display for Objection {
                  group has never worked, stop all founders, empty their data folders and start \
                  them again"
             ),
+            Self::Refused(host) => write!(
+                f,
+                "host {host} does not found the group, which may exist already: its status says why"
+            ),
         }
     }
 }
 
 impl Objection {
+    /// Whether the objection rests on evidence of an earlier group. Another list of founders may be
+    /// the wrong one, and a restart of either host can correct it. Another founder's refusal must
+    /// not become this host's own, or the two would keep each other refused after its cause is gone.
+    pub(crate) const fn is_final(&self) -> bool {
+        !matches!(self, Self::OtherFounders { .. } | Self::Refused(_))
+    }
+
     /// Builds the objection for the case where `host` tries to create a group that already exists.
     /// `reporter` is the host that said so. `membership_state` is what `reporter` knows about
     /// `host`. `reporter` may list `host` as a member, although `host`'s own data folder does not.
@@ -155,11 +169,18 @@ impl Founding {
         missing.map(|host| host.0).collect()
     }
 
+    /// One of the objections, and a final one if there is any.
     pub(crate) fn objection(&self) -> Option<&Objection> {
-        self.replies.values().find_map(|reply| match reply {
+        let objections = self.replies.values().filter_map(|reply| match reply {
             Reply::Objects(objection) => Some(objection),
             _ => None,
-        })
+        });
+        objections.min_by_key(|objection| !objection.is_final())
+    }
+
+    /// Discards the other founders' confirmations, so that they are asked again.
+    pub(crate) fn forget_confirmations(&mut self) {
+        self.replies.retain(|_, reply| *reply != Reply::Confirms);
     }
 
     /// Records the data folder id of a founder. Returns `false` if the host is not a founder, or if
@@ -194,7 +215,12 @@ impl Founding {
             View::Joining => {
                 Reply::Objects(Objection::other_founders(reporter, &Founders::default()))
             }
-            View::Founding { founders, .. } => self.compare(sender, &founders),
+            View::Founding { founders, is_refused } => match self.compare(sender, &founders) {
+                Reply::Confirms | Reply::Waits if is_refused => {
+                    Reply::Objects(Objection::Refused(reporter))
+                }
+                reply => reply,
+            },
             View::Started { membership_state: MembershipState::MayBeInvited, .. } => Reply::Waits,
             View::Started { membership_state, .. } => {
                 Reply::Objects(Objection::of_started_group(membership_state, reporter, self.own))

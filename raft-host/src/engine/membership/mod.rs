@@ -5,3 +5,4 @@ pub(crate) mod admission;
 pub(crate) mod changes;
 pub(crate) mod founding;
 pub(crate) mod joining;
+pub(crate) mod orders;

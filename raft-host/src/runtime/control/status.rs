@@ -42,6 +42,7 @@ pub(crate) fn status(link: &Link, wanted: &[u64]) -> HostStatus {
         connection_errors: problems.connections(now).filter(|it| is_needed(it.host)).collect(),
         unopened_groups,
         left_groups,
+        unfounded_groups: groups.iter().filter(|it| it.awaits_order).map(|it| it.group).collect(),
         preferred_leaders: link.preferred_leaders.iter().copied().collect(),
         groups,
     }

@@ -71,6 +71,7 @@ impl Running {
             commands: self.applied.state.commands,
             members,
             is_ready: self.own_health(context).is_ready(),
+            awaits_order: false,
             is_resting: self.rest.is_resting(),
             machine_version: self.applied.state.machine_version,
             skipped_commands: self.skips.commands().to_vec(),

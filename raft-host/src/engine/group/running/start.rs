@@ -224,15 +224,9 @@ impl Running {
 
     /// Notifies the other founders that this host has started the new group.
     pub(crate) fn announce_first_start(&self, context: &mut Context) {
-        for &(host, folder) in &self.routes.founders.0 {
-            let Some(founder) = folder.map(|folder| Endpoint { host, folder }) else { continue };
-            if founder != context.endpoint() {
-                let view = self.answer_founding_query(founder);
-                context.send_after_sync(
-                    founder,
-                    Frame::FoundingAnswer { group: self.tag.group, view },
-                );
-            }
+        for founder in self.routes.founders.others(context.host()) {
+            let view = self.answer_founding_query(founder);
+            context.send_after_sync(founder, Frame::FoundingAnswer { group: self.tag.group, view });
         }
     }
 }
