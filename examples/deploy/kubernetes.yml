@@ -119,9 +119,6 @@ spec:
             # address changes.
             - name: STORE_MEMBERS
               value: 1=store-1.store-peers:7100,2=store-2.store-peers:7100,3=store-3.store-peers:7100
-            # Pods with empty volumes found a new cluster only if the founders and all listed hosts
-            # are empty.
-            - {name: STORE_MEMBERS_FILE, value: /config/members}
             # Listen on all interfaces, because the pod's own DNS name may not resolve yet, or may
             # resolve to its previous address.
             - {name: STORE_LISTEN, value: "0.0.0.0:7100"}
@@ -139,9 +136,9 @@ spec:
               command: [raftcore, ready, /data/store]
             periodSeconds: 5
             timeoutSeconds: 15
-          # Loss of quorum does not fail the liveness probe. The pod is restarted only after ten
-          # minutes of failures, which leaves time to restore a large state or to inspect a stopped
-          # member.
+          # A pod passes the liveness probe without a quorum, and before the cluster is founded. It
+          # is restarted only after ten minutes of failures, which leaves time to restore a large
+          # state or to inspect a stopped member.
           livenessProbe:
             exec:
               command: [raftcore, alive, /data/store]

@@ -15,7 +15,7 @@ import yaml  # type: ignore[import-untyped, import-not-found, unused-ignore]
 
 from pods import DOMAIN, Network
 from processes import wait_until
-from stateful_set import DEPLOY, HOSTS, StatefulSet, fetch, section
+from stateful_set import DEPLOY, HOSTS, StatefulSet, fetch, scripts, section
 from support import REFUSED, ROOT, Case
 
 
@@ -48,6 +48,7 @@ class Systemd(Case):
 
     def command(self, key: str, env: dict[str, str]) -> list[str]:
         [line] = re.findall(rf"(?m)^{key}=-?(.*)", self.unit.replace("/usr/local/bin/", ""))
+        line = line.replace("/etc/store", str(self.folder))
         return [Template(word).substitute(env) for word in shlex.split(line)]
 
     def environment(self, host: int) -> dict[str, str]:
@@ -65,6 +66,11 @@ class Systemd(Case):
     def test_the_store_may_open_more_files_than_systemd_allows_by_default(self) -> None:
         [limit] = re.findall(r"(?m)^LimitNOFILE=(\d+)$", self.unit)
         self.assertGreater(int(limit), 1024)
+
+    def test_the_start_succeeds_without_readiness(self) -> None:
+        [wait] = re.findall(r"(?m)^ExecStartPost=-/usr/bin/timeout (\d+) ", self.unit)
+        [limit] = re.findall(r"(?m)^TimeoutSec=(\d+)$", self.unit)
+        self.assertLess(int(wait), int(limit))
 
     def test_the_wait_for_readiness_ends_when_the_store_exits(self) -> None:
         # The store fails at its start, because its files are missing.
@@ -99,6 +105,8 @@ class Systemd(Case):
 
         for host in HOSTS:
             start(host)
+        *_, founding = scripts("systemd", "deployment.md")
+        self.must(*machines[3], "sh", "-ec", founding.replace("/var/lib/store", f"{self.folder}/3"))
         waits_until_ready(1)
         succeeds(1, "ExecStop")
         self.assertEqual(self.cluster.stop(1, signal=signal.SIGTERM), [0])
@@ -141,6 +149,10 @@ class Kubernetes(StatefulSet):
         self.assertIn(volume, self.set["template"]["spec"]["volumes"])
         self.assertEqual(set(self.set["persistentVolumeClaimRetentionPolicy"].values()), {"Retain"})
 
+    def test_unready_founders_all_start_and_keep_running(self) -> None:
+        self.assertEqual(self.set["podManagementPolicy"], "Parallel")
+        self.assertNotIn("startupProbe", self.container | self.sidecar)
+
     def test_the_pods_prefer_different_zones_and_no_leader(self) -> None:
         [spread] = self.set["template"]["spec"]["topologySpreadConstraints"]
         self.assertEqual(spread["topologyKey"], "topology.kubernetes.io/zone")
@@ -177,7 +189,9 @@ class Kubernetes(StatefulSet):
         # Publish the pods' DNS names, and make each lookup take longer than an election timeout.
         names.delay = 1.2
         publish(0)
-        self.wait_for_probe("readinessProbe")
+        _, founding = scripts("Kubernetes")
+        self.replicas = len(HOSTS)
+        self.play_all(founding)
         fetch(f"{addresses[1]}:8100", "PUT", "/keys/a", "before")
         self.check_metrics([f"{addresses[host]}:8100" for host in HOSTS])
 
@@ -236,6 +250,20 @@ class Kubernetes(StatefulSet):
         self.start_set()
         self.follow("Make a backup")
         fetch("10.77.0.11:8100", "PUT", "/keys/a", "after the backup")
+        self.follow("Stop all hosts")
+        self.follow("Restore a backup")
+        self.assert_all_vote_and_read("before")
+
+    def test_the_steps_of_the_guide_restore_a_backup_in_a_new_cluster(self) -> None:
+        self.start_set()
+        self.follow("Make a backup")
+        self.stop(*HOSTS)
+        for name in ("certs", "tls", *(f"data-{host}" for host in HOSTS)):
+            shutil.rmtree(self.folder / name)
+        installation, _ = scripts("Kubernetes")
+        self.play_all(installation)
+        # A store that is still starting has no handler for SIGTERM.
+        self.wait_for_probe("livenessProbe")
         self.follow("Stop all hosts")
         self.follow("Restore a backup")
         self.assert_all_vote_and_read("before")

@@ -22,6 +22,7 @@ MODULES = (
     "sites",
     "lifetime",
     "founders",
+    "variables",
     "deployment",
     "by_hand",
     "faults",

@@ -16,7 +16,6 @@ from typing import Any
 
 from processes import PATIENCE_SECONDS, wait_until
 from stateful_set import HOSTS, POSSIBLE_HOSTS, StatefulSet, fetch, section
-from support import REFUSED
 
 FIVE = (1, 2, 3, 4, 5)
 
@@ -59,8 +58,8 @@ class KeptSet(StatefulSet):
 
     def install(self) -> None:
         self.start_set()
-        certificates = (f"{host}={self.name(host)}" for host in POSSIBLE_HOSTS[3:])
-        self.must("raftcore", "certs", "add", self.folder / "tls", *certificates)
+        certificates = " ".join(f"{host}={self.name(host)}" for host in POSSIBLE_HOSTS[3:])
+        self.shell(f"raftcore certs add certs {certificates} && cp certs/host-* tls")
 
     def list_of(self, hosts: Iterable[int]) -> str:
         return "".join(f"{host}={self.name(host)}:7100\n" for host in hosts)
@@ -68,6 +67,15 @@ class KeptSet(StatefulSet):
     def list_everywhere(self, hosts: tuple[int, ...]) -> None:
         for host in POSSIBLE_HOSTS:
             self.give_list(host, self.list_of(hosts))
+
+    def edit_manifests(self, hosts: tuple[int, ...]) -> None:
+        lines = "".join(f"    {line}\n" for line in self.list_of(hosts).splitlines())
+        for name, old, new in (
+            ("members.yml", r"(    \d=.*\n)+", lines),
+            ("kubernetes.yml", r"replicas: \d", f"replicas: {len(hosts)}"),
+        ):
+            path = self.folder / name
+            path.write_text(re.sub(old, new, path.read_text()))
 
     def succeeds(self, host: int, command: str, *arguments: object) -> str:
         """Runs the tool in a pod. Returns its output, which is empty after a failure."""
@@ -202,18 +210,7 @@ class Applying(KeptSet):
     """Installs and scales with the guide's commands, and with edited copies of the manifests."""
 
     def install(self) -> None:
-        self.add_pod_networks()
-        self.follow("Kubernetes")
-        fetch("10.77.0.11:8100", "PUT", "/keys/a", "before")
-
-    def edit_manifests(self, hosts: tuple[int, ...]) -> None:
-        lines = "".join(f"    {line}\n" for line in self.list_of(hosts).splitlines())
-        for name, old, new in (
-            ("members.yml", r"(    \d=.*\n)+", lines),
-            ("kubernetes.yml", r"replicas: \d", f"replicas: {len(hosts)}"),
-        ):
-            path = self.folder / name
-            path.write_text(re.sub(old, new, path.read_text()))
+        self.start_set()
 
     def scale_as_told(self, paragraph: str, hosts: tuple[int, ...]) -> None:
         """Applies the files in the order of the guide's paragraph that begins with these words."""
@@ -267,35 +264,6 @@ class Leaving(KeptSet):
         self.assert_kept(writer)
         self.assertNotIn("is gone", self.printed_by_sidecars())
 
-    def test_emptied_founders_wait_for_the_later_hosts(self) -> None:
-        writer = self.enterContext(closing(Writer()))
-        self.grow_to(5)
-        writer.wait_for_more()
-        self.kill(*HOSTS)
-        self.set_links((4, 5), "down")
-        for host in HOSTS:
-            shutil.rmtree(self.folder / f"data-{host}")
-        self.scale(5)
-        wait_until("the wait", lambda: all(self.status(it)["waits_for"] == [4, 5] for it in HOSTS))
-        acknowledged = list(writer.acknowledged)
-        self.assert_unready(HOSTS, seconds=10)
-        self.set_links((4, 5), "up")
-        wait_until("the objections", lambda: all(self.status(it)["stopped"] for it in HOSTS))
-        self.assert_unready(HOSTS, seconds=4)
-        self.assertEqual([self.status(host)["member"] for host in FIVE], [0, 0, 0, 4, 5])
-        self.assertEqual(writer.acknowledged, acknowledged)
-
-    def set_links(self, hosts: tuple[int, ...], state: str) -> None:
-        for host in hosts:
-            self.must(*self.pods[host], "ip", "link", "set", "eth0", state)
-
-    def assert_unready(self, hosts: tuple[int, ...], seconds: float) -> None:
-        end = time.monotonic() + seconds
-        while time.monotonic() < end:
-            for host in hosts:
-                self.assertEqual(self.probe(host, self.container["readinessProbe"]), REFUSED)
-            time.sleep(0.5)
-
 
 class Lists(KeptSet):
     sidecar_options = ("--gone-after", "2")
@@ -311,11 +279,8 @@ class Lists(KeptSet):
         time.sleep(4)
 
     def test_lists_that_differ_cause_no_circle_of_changes(self) -> None:
-        # A new store needs a valid list to start.
-        self.give_list(4, self.list_of(HOSTS))
-        self.scale(4)
-        self.status(4)
         self.give_list(4, "")
+        self.scale(4)
         self.give_list(1, self.list_of((1, 2, 3, 4)))
         self.give_list(3, self.list_of((3,)))
         self.lead_until(1, "Host 4 at")

@@ -56,6 +56,7 @@ class Sites(Ledger):
             "balance_leaders": "on" if balances else "off",
         }
         self.bring_up(*HOSTS)
+        self.tool("found", self.data(1))
         with ThreadPoolExecutor(10) as pool:
             list(pool.map(self.write_until_acknowledged, GROUPS))
         self.wait_for_leaders(preferred)

@@ -25,10 +25,15 @@ def fetch(address: str, method: str, path: str, body: str = "") -> str:
     return text
 
 
-def section(heading: str) -> str:
-    """Returns the text under a heading of the guide's page on Kubernetes."""
-    page = (ROOT / "docs/src/kubernetes.md").read_text().replace("\\\n", "")
-    return page.split(f"# {heading}\n")[1].split("\n#")[0]
+def section(heading: str, page: str = "kubernetes.md") -> str:
+    """Returns the text under a heading of the guide."""
+    text = (ROOT / "docs/src" / page).read_text().replace("\\\n", "")
+    return text.split(f"# {heading}\n")[1].split("\n#")[0]
+
+
+def scripts(heading: str, page: str = "kubernetes.md") -> list[str]:
+    """Returns the blocks of commands under a heading of the guide."""
+    return re.findall(r"(?s)```sh\n(.*?)```", section(heading, page))
 
 
 class StatefulSet(Case):
@@ -135,12 +140,9 @@ class StatefulSet(Case):
             network.names.records[f"{self.name(host)}.{DOMAIN}"] = f"10.77.0.1{host}"
 
     def start_set(self) -> None:
-        """Starts three members in a network for more, and writes the value "before"."""
+        """Installs the store in a network for more pods, and writes the value "before"."""
         self.add_pod_networks()
-        certificates = (f"{host}={self.name(host)}" for host in HOSTS)
-        self.must("raftcore", "certs", "init", self.folder / "tls", *certificates)
-        self.scale(3)
-        self.wait_for_probe("readinessProbe")
+        self.follow("Kubernetes")
         fetch("10.77.0.11:8100", "PUT", "/keys/a", "before")
 
     def scale(self, replicas: int) -> None:
@@ -170,9 +172,11 @@ class StatefulSet(Case):
 
     def follow(self, heading: str, node: str = "") -> None:
         """Runs the commands under a heading of the guide's page on Kubernetes."""
-        for block in re.findall(r"(?s)```sh\n(.*?)```", section(heading)):
-            for line in block.splitlines():
-                self.play(line.replace("NODE", node))
+        self.play_all("".join(scripts(heading)).replace("NODE", node))
+
+    def play_all(self, script: str) -> None:
+        for line in script.splitlines():
+            self.play(line)
 
     def play(self, line: str) -> None:
         """Stands in for kubectl: pods are processes, and volumes are folders."""
@@ -216,10 +220,15 @@ class StatefulSet(Case):
                 self.assertEqual(host in self.cluster.running, not pod.endswith("-tool"), line)
                 if host in self.cluster.running:
                     probe = self.container["readinessProbe"]
-                    wait_until("readiness", lambda: self.probe(host, probe) == 0)
+                    if "found" not in command:
+                        wait_until("readiness", lambda: self.probe(host, probe) == 0)
                     command = self.pods[host] + command
                 # On a terminal the operator would confirm the prompt, so pass --yes instead.
                 self.shell(" ".join(command + ["--yes"] * ("-it" in flags)))
+            case ["until", "kubectl", "exec", pod, "--", *words]:
+                host = int(pod.removeprefix("store-"))
+                command = [self.in_pod(host, it) for it in words]
+                self.shell(" ".join(["until", *self.pods[host], *command]))
             case ["raftcore" | "mkdir" | "cp", *_]:
                 self.shell(line)
             case _:

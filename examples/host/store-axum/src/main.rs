@@ -15,7 +15,6 @@
 //! For several machines, see `settings.rs`, and the files for systemd and Kubernetes in
 //! `examples/deploy`.
 
-mod list;
 mod settings;
 mod store;
 

@@ -3,9 +3,8 @@
 //!
 //! | variable | meaning | default for member N |
 //! |---|---|---|
-//! | `STORE_MEMBERS` | the initial members, as `1=db1:7100,2=db2:7100` | three local members |
-//! | `STORE_MEMBERS_FILE` | the list of `raftcore members keep`, which adds to those | none |
-//! | `STORE_LISTEN` | where it listens for members | its address among the members |
+//! | `STORE_MEMBERS` | the founders, as `1=db1:7100,2=db2:7100` | three local members |
+//! | `STORE_LISTEN` | where it listens for members | its address among the founders |
 //! | `STORE_HTTP` | where it listens for clients | port 8100 + N of the loopback |
 //! | `STORE_FOLDER` | its data folder | `store-N` |
 //! | `STORE_TLS` | a folder with the files that `raftcore certs` makes | no TLS |
@@ -16,26 +15,12 @@
 //!
 //! The last four set the host's options of the same names, and count as unset if they are empty.
 //! Never leave `found` in a file: hosts that have lost their disks could found a second cluster.
-//!
-//! The listed hosts are added to the option `members`, so that emptied founders wait for them, and
-//! found no second cluster:
-//!
-//! - The list wins where an id or an address repeats. But a restarted host announces its address
-//!   only if the list and `STORE_MEMBERS` agree on it. Otherwise it sets `address` to the empty
-//!   text. If such a host moves, or shows no address, run `raftcore members add` for it.
-//! - If another host has taken an unlisted founder's address, `first_start` is set to `Join`.
-//! - If the list is invalid, a host with an empty folder does not start. Any other that has
-//!   `STORE_LISTEN` starts, with `first_start` set to `Join`.
-//!
-//! In both cases, `Join` overrides `STORE_FIRST_START`.
 
 use std::env::{self, VarError};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use raftcore_host::{FirstStart, Options, Tls};
-
-use crate::list;
 
 const LOCAL_MEMBERS: &str = "1=127.0.0.1:7101,2=127.0.0.1:7102,3=127.0.0.1:7103";
 
@@ -60,15 +45,8 @@ impl Settings {
             certificate: folder.join(format!("host-{id}.pem")),
             key: folder.join(format!("host-{id}.key")),
         });
-        // This comes before the list, whose guards must have the last word on `first_start`.
         set_optional(&mut options)?;
         let folder = env::var_os("STORE_FOLDER").unwrap_or_else(|| format!("store-{id}").into());
-        if let Some(path) = env::var_os("STORE_MEMBERS_FILE") {
-            add_listed_hosts(&mut options, path.as_ref(), folder.as_ref())?;
-        }
-        if options.first_start == FirstStart::Found && !options.members.contains_key(&id) {
-            return Err(format!("STORE_FIRST_START: host {id} is no founder, so write join"));
-        }
         let http = env::var("STORE_HTTP").unwrap_or_else(|_| format!("127.0.0.1:{}", 8100 + id));
         Ok(Self { folder: folder.into(), options, http })
     }
@@ -107,7 +85,8 @@ fn variable<T>(
 }
 
 fn host_ids(text: &str) -> Option<Vec<u64>> {
-    text.split(',').map(list::host_id).collect()
+    let host_id = |text: &str| text.trim().parse().ok().filter(|id| (1..1 << 63).contains(id));
+    text.split(',').map(host_id).collect()
 }
 
 fn timeout(text: &str) -> Option<Duration> {
@@ -124,45 +103,6 @@ fn first_start(text: &str) -> Option<FirstStart> {
         "found" => Some(FirstStart::Found),
         _ => None,
     }
-}
-
-/// Adds the listed hosts to the founders. A group is founded only if all its `members` are empty,
-/// so founders that have lost their disks then wait for the later hosts, which have the data. The
-/// list alone would not do: after a move, three new hosts could found a second cluster.
-fn add_listed_hosts(options: &mut Options, path: &Path, folder: &Path) -> Result<(), String> {
-    let has_started = folder.read_dir().is_ok_and(|mut files| files.next().is_some());
-    let list = list::read(path);
-    // A mistake in the list must not give a member another address. With an empty `address`, the
-    // host announces none, and keeps the one that its group knows.
-    let listed = list.as_ref().ok().and_then(|list| list.get(&options.id));
-    let is_confirmed = listed.is_some() && listed == options.members.get(&options.id);
-    if has_started && !is_confirmed {
-        options.address = Some(String::new());
-    }
-    match list {
-        Ok(listed) => {
-            // A new host has taken a founder's address, so the cluster exists already.
-            let is_replaced = |(id, address): (&u64, &String)| {
-                !listed.contains_key(id) && list::has_address(&listed, address)
-            };
-            if options.members.iter().any(is_replaced) {
-                options.first_start = FirstStart::Join;
-            }
-            options.members.retain(|_, address| !list::has_address(&listed, address));
-            options.members.extend(listed);
-        }
-        Err(cause) => {
-            let error = format!("STORE_MEMBERS_FILE: correct {}: {cause}", path.display());
-            if !has_started {
-                return Err(error);
-            }
-            // A member must start whatever its list says. But the folder may also be that of an
-            // emptied host, which still waits to be added.
-            eprintln!("{error}; until the next start, this host founds no group");
-            options.first_start = FirstStart::Join;
-        }
-    }
-    Ok(())
 }
 
 fn member(text: &str) -> Result<(u64, &str), String> {
