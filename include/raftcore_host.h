@@ -377,18 +377,17 @@ typedef struct raftcore_address {
 /// applies only if the host's data folder has never held a member of that group; later starts
 /// ignore it.
 typedef int32_t raftcore_first_start;
-/// The host bootstraps the group if the host is listed in the members option, and otherwise waits
-/// to be added. An empty data folder can also mean that the group already exists and this host has
-/// lost its disk. So before bootstrapping, the host waits 2.5 election timeouts for members of an
-/// existing group to connect. It waits at least 2.5 s, unless its own address and those of all
-/// members are loopback IP addresses or localhost.
+/// The host founds the group if the members option lists the host, and otherwise waits to be added.
+/// A host that has lost its disk looks like a new host. So on a network, the founders wait until an
+/// operator runs "raftcore found FOLDER" on one of them, unless one is already a founder of another
+/// group. If the host's own address and those of all members are loopback IP addresses or
+/// localhost, it only waits 2.5 election timeouts for members of an existing group.
 #define RAFTCORE_FIRST_START_AUTO 0
-/// The host founds (bootstraps) a new group without the wait of RAFTCORE_FIRST_START_AUTO. That
-/// wait protects a host that has lost its disk from creating its group a second time. So use this
-/// value only for the cluster's very first start.
+/// The host founds the group without an operator: at once on loopback addresses, and otherwise
+/// after 2.5 election timeouts, and at least 2.5 s. If all founders have lost their folders, they
+/// then found a second, empty group.
 #define RAFTCORE_FIRST_START_FOUND 1
-/// The host never bootstraps a group, and waits to be added. This is the safe choice for every
-/// start after the cluster's first.
+/// The host never founds a group, and waits to be added.
 #define RAFTCORE_FIRST_START_JOIN 2
 
 /// The options of a host. A field that is 0 or NULL takes its default. Strings are UTF-8.

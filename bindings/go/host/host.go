@@ -131,18 +131,18 @@ type Options struct {
 type FirstStart int32
 
 const (
-	// FirstStartAuto bootstraps the group if Members lists this host, and otherwise waits to be
-	// added. An empty data folder may also mean that the host has lost its disk. So before it
-	// bootstraps, the host waits 2.5 election timeouts for members of an existing group to connect.
-	// It waits at least 2.5 s, unless its own address and all of Members are loopback IP addresses
-	// or localhost.
+	// FirstStartAuto founds (bootstraps) the group if Members lists this host, and otherwise waits
+	// to be added. A host that has lost its disk looks like a new host. So on a network, the
+	// founders wait until an operator runs "raftcore found FOLDER" on one of them, unless one is
+	// already a founder of another group. If the host's own address and all of Members are loopback
+	// IP addresses or localhost, it only waits 2.5 election timeouts for members of an existing
+	// group.
 	FirstStartAuto FirstStart = iota
-	// FirstStartFound bootstraps (founds) the group immediately. Unlike FirstStartAuto, it does not
-	// wait for members of an existing group to connect. Pass it only for the cluster's very first
-	// start.
+	// FirstStartFound founds the group without an operator: at once on loopback addresses, and
+	// otherwise after 2.5 election timeouts, and at least 2.5 s. If all founders have lost their
+	// folders, they then found a second, empty group.
 	FirstStartFound
-	// FirstStartJoin never bootstraps a group: the host waits to be added. It is the safe choice
-	// for every start after the cluster's first.
+	// FirstStartJoin never founds a group: the host waits to be added.
 	FirstStartJoin
 )
 

@@ -86,12 +86,12 @@ class Host:
     `control=False`, the command-line tool `raftcore` cannot connect to the host.
 
     `first_start` matters when the data folder holds no earlier state for a group. The host must
-    then either found (create) the group or join it. With "found", it creates the group at once.
-    Pass this only for the cluster's very first start. With "join", it waits to be added, which is
-    the safe choice afterwards. With "auto", a host listed in `members` first waits up to 2.5
-    election timeouts. It creates the group unless members of an existing group connect in that
-    time. That wait is at least 2.5 seconds, unless the host's own address and all of `members` are
-    loopback IP addresses or `localhost`. Hosts with different `cluster` names refuse each other's
+    then either found (create) the group or join it. With "auto", founders on a network wait until
+    an operator runs `raftcore found FOLDER` on one of them, unless one is already a founder of
+    another group. If the host's own address and all of `members` are loopback IP addresses or
+    `localhost`, it only waits 2.5 election timeouts for members of an existing group. With "found",
+    it needs no operator, so founders that have all lost their folders found a second, empty group.
+    With "join", it waits to be added. Hosts with different `cluster` names refuse each other's
     connections.
 
     `balance_leaders` spreads the leaders of the groups over the hosts. `metadata`, at most 1024

@@ -18,18 +18,18 @@ pub type OnEvent = Arc<dyn Fn(&Event) + Send + Sync>;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub enum FirstStart {
-    /// The host creates the group if `members` lists the host, and otherwise waits to be added. A
-    /// host that has lost its disk looks like a new host, although its group already exists. So
-    /// before creating the group, the host waits 2.5 election timeouts for members of an existing
-    /// group to connect. It waits at least 2.5 s, unless its own address and all of `members` are
-    /// loopback IP addresses or `localhost`.
+    /// The host founds the group if `members` lists the host, and otherwise waits to be added. A
+    /// host that has lost its disk looks like a new host. So on a network, the founders wait until
+    /// an operator runs `raftcore found FOLDER` on one of them, unless one is already a founder of
+    /// another group. If the host's own address and all of `members` are loopback IP addresses or
+    /// `localhost`, it only waits 2.5 election timeouts for members of an existing group.
     #[default]
     Auto,
-    /// The host creates the group immediately. Unlike with `Auto`, it does not wait for members of
-    /// an existing group to connect. Use this only for the cluster's very first start.
+    /// The host founds the group without an operator: at once on loopback addresses, and otherwise
+    /// after 2.5 election timeouts, and at least 2.5 s. If all founders have lost their folders,
+    /// they then found a second, empty group.
     Found,
-    /// The host never creates a group, and waits to be added. This is the safe choice after the
-    /// cluster's first start, unless the application creates new groups later.
+    /// The host never founds a group, and waits to be added.
     Join,
 }
 

@@ -109,6 +109,7 @@ class Faults(Ledger):
         self.start(1, 2)
         self.see("status", self.data(1))
         self.start(3)
+        self.tool("found", self.data(1))
         self.ready(1, 2, 3)
         self.cured()
 

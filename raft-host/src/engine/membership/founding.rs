@@ -81,7 +81,7 @@ impl fmt::Display for Objection {
 impl Objection {
     /// Whether the objection rests on evidence of an earlier group. Another list of founders may be
     /// the wrong one, and a restart of either host can correct it. Another founder's refusal must
-    /// not become this host's own, or the two would keep each other refused after its cause is gone.
+    /// not become this host's own, or the two would refuse for ever, even without the cause.
     pub(crate) const fn is_final(&self) -> bool {
         !matches!(self, Self::OtherFounders { .. } | Self::Refused(_))
     }
