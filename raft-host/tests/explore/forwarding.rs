@@ -7,12 +7,12 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
+use raftcore_host::ErrorKind;
 use raftcore_host::engine::Ask;
-use raftcore_host::{ErrorKind, FirstStart, Options};
 
 use crate::cluster::{Call, Cluster, HOSTS};
 use crate::frames::NOT_PROPOSED;
-use crate::host::{ELECTION, options};
+use crate::host::{ELECTION, first_options};
 use crate::order::Order;
 use crate::run::{Outcomes, ROUND, Scenario};
 
@@ -48,12 +48,6 @@ pub(crate) struct Forwarding {
     has_filled_disks: bool,
 }
 
-fn options_of(host: u64) -> Options {
-    let mut options = options(host, &HOSTS);
-    options.first_start = FirstStart::Found;
-    options
-}
-
 /// The host that leads in the highest term.
 fn leader(cluster: &Cluster) -> Option<u64> {
     let leaders = HOSTS.into_iter().filter(|&host| cluster.status(host).leader == Some(host));
@@ -78,7 +72,7 @@ impl Scenario for Forwarding {
         &[NOT_ACCEPTED, RETRIED, RESENT, REFUSED, UNKNOWN_APPLIED, UNKNOWN_LOST];
 
     fn start(cluster: &mut Cluster, _: &mut Order) -> Self {
-        cluster.start_all(options_of);
+        cluster.start_all(|host| first_options(host, &HOSTS));
         run_until(cluster, |cluster| HOSTS.iter().all(|&host| cluster.status(host).is_ready));
         cluster.forwarding.clear();
         Self::default()
@@ -118,7 +112,7 @@ impl Scenario for Forwarding {
             }
             Event::Restart(host) => {
                 self.has_restarted = true;
-                cluster.restart(&options_of(host), cluster.folder(host));
+                cluster.restart(&first_options(host, &HOSTS), cluster.folder(host));
             }
             Event::FillDisks(leader) => {
                 self.has_changed_leader = true;

@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use bytes::BytesMut;
 use raftcore_host::engine::{Ask, Engine, Environment, Job, Request};
-use raftcore_host::{Answer, ApplyError, At, Event, Metrics, Options, StateMachine, Status};
+use raftcore_host::{
+    Answer, ApplyError, At, Event, FirstStart, Metrics, Options, StateMachine, Status,
+};
 use raftcore_log::{Folder, SimDisk};
 
 const TICK: Duration = Duration::from_millis(100);
@@ -93,6 +95,14 @@ pub(crate) fn options(host: u64, founders: &[u64]) -> Options {
     options.election_timeout = TICK * ELECTION;
     options.log.segment_bytes = 8 << 10;
     options.log.reserve_bytes = 8 << 10;
+    options
+}
+
+/// The options with which a founder needs no order, and does not wait for members of an earlier
+/// group: those cannot know a random port.
+pub(crate) fn first_options(host: u64, founders: &[u64]) -> Options {
+    let mut options = options(host, founders);
+    (options.first_start, options.listen) = (FirstStart::Found, Some(":0".to_owned()));
     options
 }
 

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftcore_host::Status;
+use raftcore_host::{FirstStart, Options, Status};
 use raftcore_log::SimDisk;
 
 use crate::cluster::{Cluster, HOSTS};
@@ -15,11 +15,10 @@ use crate::host::ELECTION;
 /// Two hosts have met once they could talk for this many ticks. A host dials again after at most an
 /// election timeout, and "Hosts store what they have seen once per election timeout".
 const MEETING: u32 = ELECTION + 2;
-/// A founder on an empty folder "first waits 2.5 election timeouts for members of an existing group
-/// to connect".
+/// A founder on an empty folder first waits this long for members of an existing group to connect.
 const FOUNDING_WAIT: u32 = ELECTION * 5 / 2;
 
-pub(crate) const SECOND_GROUP: &str = "limit: an emptied founder met no member, and founded again";
+pub(crate) const SECOND_GROUP: &str = "limit: an emptied founder with `Found` met no member";
 pub(crate) const NO_WITNESS: &str = "limit: an old copy met no witness, and commands were lost";
 pub(crate) const ONLY_VOTER: &str = "limit: an old copy of the only voter committed alone";
 
@@ -152,17 +151,20 @@ pub(crate) struct Emptied {
     host: u64,
     started: u32,
     founders: &'static [u64],
+    /// Whether its option `first_start` is `Found`. No run gives an order.
+    pub(crate) is_told_to_found: bool,
     meetings: Meetings,
     /// Whether a member that is no founder could connect during the wait.
     has_met_member: bool,
 }
 
 impl Emptied {
-    pub(crate) fn new(host: u64, founders: &'static [u64], cluster: &Cluster) -> Self {
+    pub(crate) fn new(options: &Options, founders: &'static [u64], cluster: &Cluster) -> Self {
         Self {
-            host,
+            host: options.id,
             started: cluster.now,
             founders,
+            is_told_to_found: options.first_start == FirstStart::Found,
             meetings: Meetings::default(),
             has_met_member: false,
         }
@@ -179,13 +181,14 @@ impl Emptied {
         }
     }
 
-    /// "If all founders have lost their folders and no other member connects in time, they found a
-    /// second, empty group." An undetected copy from before the founding is a lost folder too.
+    /// With `Found`, founders that have all lost their folders found a second, empty group, unless
+    /// another member connects in time. An undetected copy from before the founding is a lost folder
+    /// too.
     pub(crate) fn may_found_again(&self, old: Option<&OldCopy>) -> bool {
         let blank = old.filter(|old| old.copy.status.member == 0 && !old.must_be_detected());
         let is_lost =
             |&host: &u64| host == self.host || blank.is_some_and(|it| it.copy.host == host);
-        self.founders.iter().all(is_lost) && !self.has_met_member
+        self.is_told_to_found && self.founders.iter().all(is_lost) && !self.has_met_member
     }
 
     /// The limit that lets two histories differ after `shared` equal commands.

@@ -12,7 +12,7 @@ use raftcore_host::{FirstStart, Status};
 use raftcore_log::SimDisk;
 
 use crate::cluster::{Call, Cluster, HOSTS, trace};
-use crate::host::{address, options};
+use crate::host::{address, first_options, options};
 use crate::limits::{self, Emptied, FolderCopy, OldCopy, is_refused};
 use crate::order::Order;
 use crate::run::{Outcomes, ROUND, Scenario};
@@ -20,7 +20,8 @@ use crate::run::{Outcomes, ROUND, Scenario};
 const JOINED: &str = "an added host acknowledged a command";
 const REMOVED: &str = "a removed host stopped";
 const READDED: &str = "an emptied host was added again, and acknowledged a command";
-const FOUNDER_HELD: &str = "an emptied sole founder met a member, and did not found again";
+const FOUNDER_WAITS: &str = "an emptied sole founder had no order, and did not found again";
+const FOUNDER_HELD: &str = "an emptied sole founder with `Found` met a member, and did not found";
 const COPY_REFUSED: &str = "an old copy was refused";
 
 #[derive(Clone, Copy, Debug)]
@@ -36,8 +37,8 @@ pub(crate) enum Event {
     },
     /// This host is cut off, until another is or the faults end.
     Isolate(u64),
-    /// This host restarts on an empty folder.
-    Empty(u64),
+    /// This host restarts on an empty folder, with this value of the option `first_start`.
+    Empty(u64, FirstStart),
     /// A host restarts on the copy with this index in `copies`.
     PutBack(usize),
 }
@@ -81,6 +82,7 @@ impl Scenario for Membership {
         JOINED,
         REMOVED,
         READDED,
+        FOUNDER_WAITS,
         FOUNDER_HELD,
         COPY_REFUSED,
         limits::SECOND_GROUP,
@@ -92,11 +94,8 @@ impl Scenario for Membership {
         let founders = &HOSTS[..order.choose(&[1, 2, 3])];
         trace!(cluster, "FOUNDERS {founders:?}");
         cluster.start_all(|host| {
-            let mut options = options(host, founders);
-            if founders.contains(&host) {
-                options.first_start = FirstStart::Found;
-            }
-            options
+            let is_founder = founders.contains(&host);
+            if is_founder { first_options(host, founders) } else { options(host, founders) }
         });
         Self {
             founders,
@@ -118,7 +117,13 @@ impl Scenario for Membership {
                 events.extend(is_listed.then_some(Event::Remove { host, on }));
             }
             events.extend((cluster.network.isolated != Some(host)).then_some(Event::Isolate(host)));
-            events.extend(self.emptied.is_none().then_some(Event::Empty(host)));
+            if self.emptied.is_none() {
+                // One of several founders gets only `Found`, which allows all that `Auto` does.
+                let is_founder = self.founders.contains(&host);
+                let gets_default = !is_founder || self.founders.len() == 1;
+                events.extend(gets_default.then_some(Event::Empty(host, FirstStart::Auto)));
+                events.extend(is_founder.then_some(Event::Empty(host, FirstStart::Found)));
+            }
         }
         events.extend((0..self.copies.len()).map(Event::PutBack));
         events
@@ -141,7 +146,7 @@ impl Scenario for Membership {
                 cluster.ask(on, Ask::Propose(CommandKind::RemoveMember, command), ROUND);
             }
             Event::Isolate(host) => cluster.isolate(host),
-            Event::Empty(host) => self.empty(host, cluster),
+            Event::Empty(host, first_start) => self.empty(host, first_start, cluster),
             Event::PutBack(index) => self.put_back(index, cluster),
         }
     }
@@ -182,14 +187,16 @@ impl Membership {
         self.emptied.iter_mut().for_each(|emptied| emptied.on_tick(cluster));
     }
 
-    fn empty(&mut self, host: u64, cluster: &mut Cluster) {
+    fn empty(&mut self, host: u64, first_start: FirstStart, cluster: &mut Cluster) {
         self.copies.iter_mut().for_each(|copy| copy.on_emptied(host));
         self.old_copy.iter_mut().for_each(|old| old.on_emptied(host, cluster));
         self.leave_folder(host, cluster);
         let lost_member = cluster.status(host).member;
         self.folders.insert(host, Folder::Emptied { lost_member, first_call: cluster.calls.len() });
-        self.emptied = Some(Emptied::new(host, self.founders, cluster));
-        cluster.restart(&options(host, self.founders), SimDisk::new(10 + host));
+        let mut options = options(host, self.founders);
+        options.first_start = first_start;
+        self.emptied = Some(Emptied::new(&options, self.founders, cluster));
+        cluster.restart(&options, SimDisk::new(10 + host));
     }
 
     fn put_back(&mut self, index: usize, cluster: &mut Cluster) {
@@ -198,7 +205,12 @@ impl Membership {
         trace!(cluster, "host {} starts on its folder of tick {}", copy.host, copy.tick);
         self.leave_folder(copy.host, cluster);
         self.folders.insert(copy.host, Folder::OldCopy { first_call: cluster.calls.len() });
-        cluster.restart(&options(copy.host, self.founders), copy.folder.clone());
+        let mut options = options(copy.host, self.founders);
+        if self.founders.contains(&copy.host) {
+            // With `Auto`, a copy from before the founding would only wait.
+            options.first_start = FirstStart::Found;
+        }
+        cluster.restart(&options, copy.folder.clone());
         self.old_copy = Some(OldCopy::new(copy, cluster));
     }
 
@@ -210,14 +222,15 @@ impl Membership {
         match self.folders.remove(&host) {
             None => note(!self.founders.contains(&host) && has_acknowledged(0), JOINED),
             Some(Folder::Emptied { lost_member, first_call }) => {
-                let may_found =
-                    self.emptied.as_ref().unwrap().may_found_again(self.old_copy.as_ref());
+                let emptied = self.emptied.as_ref().unwrap();
+                let may_found = emptied.may_found_again(self.old_copy.as_ref());
                 let has_resumed = lost_member != 0 && status.member == lost_member;
                 assert!(
                     !has_resumed || may_found,
                     "host {host} acts as member {lost_member} again, on an emptied folder"
                 );
-                note(self.founders == [host] && !may_found, FOUNDER_HELD);
+                let held = if emptied.is_told_to_found { FOUNDER_HELD } else { FOUNDER_WAITS };
+                note(self.founders == [host] && !may_found, held);
                 note(lost_member != 0 && !has_resumed && has_acknowledged(first_call), READDED);
             }
             Some(Folder::OldCopy { first_call }) => {

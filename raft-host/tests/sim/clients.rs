@@ -50,6 +50,7 @@ pub(crate) enum Call {
     Verify,
     Skip,
     OpenGroup,
+    Found,
     Order(Order),
     Backup(BackupCall),
     /// A call whose result is not checked.
@@ -93,6 +94,8 @@ pub(crate) struct Clients {
     /// The sessions that a member has reported as expired, with their group.
     expired: BTreeSet<(usize, u64)>,
     pub(crate) may_sessions_expire: bool,
+    /// Whether the last order to found groups has succeeded.
+    pub(crate) has_order_succeeded: bool,
     /// The calls that the clients have started, each as (start time, host, group, `Access` value).
     /// Holds only linearizable reads, and writes without a session or request id.
     pub(crate) begun: Vec<(u64, usize, usize, usize)>,
@@ -133,6 +136,14 @@ impl Clients {
         self.calls
             .values()
             .any(|it| (it.0, it.1) == (host, group) && matches!(it.2, Call::Backup(_)))
+    }
+
+    pub(crate) fn is_opening(&self, host: usize) -> bool {
+        self.calls.values().any(|it| it.0 == host && matches!(it.2, Call::OpenGroup))
+    }
+
+    pub(crate) fn is_ordering(&self, host: usize) -> bool {
+        self.calls.values().any(|it| it.0 == host && matches!(it.2, Call::Found))
     }
 
     /// Records a call, and returns its number.
@@ -196,7 +207,7 @@ impl Simulator {
             _ => self.deadline(host, timeout),
         };
         let call = self.clients.begin(host, group, call, self.world.now);
-        let group = if matches!(what, Ask::CloseHost) { 0 } else { group as u64 + 1 };
+        let group = if matches!(what, Ask::CloseHost | Ask::Found) { 0 } else { group as u64 + 1 };
         self.world.request(host, Request { group, call, deadline, what });
     }
 
@@ -344,6 +355,7 @@ impl Simulator {
         match call {
             Call::Write { .. } => self.check_service(host, group, (Access::Write, began), &answer),
             Call::Read { .. } => self.check_service(host, group, (Access::Read, began), &answer),
+            Call::Found => self.clients.has_order_succeeded = answer.is_ok(),
             Call::OpenGroup => {
                 self.check_opening(host, group, answer.as_ref().err().map(|it| &*it.reason));
             }

@@ -5,8 +5,10 @@ use std::io::{self, Read, Write};
 use std::time::Duration;
 
 use raftcore_host::engine::{Ask, CommandKind, Job, Request};
-use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, SECONDS, World, address_text};
-use raftcore_host::{Answer, ApplyError, At, Event, Options, StateMachine};
+use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, SECONDS, World};
+use raftcore_host::{Answer, ApplyError, At, Event, StateMachine};
+
+use crate::host::founder_options;
 
 const HOSTS: usize = 3;
 /// A tenth of the default election timeout.
@@ -101,8 +103,7 @@ impl Harness for Cluster {
 fn compete(syncs: [u64; HOSTS], callers: [usize; 2], time: u64) -> [u64; 2] {
     let mut cluster = Cluster { world: World::new(1, HOSTS), wins: [0; 2] };
     for host in 0..HOSTS {
-        let members = (1..=HOSTS as u64).map(|id| (id, address_text(id)));
-        let mut options = Options::new(host as u64 + 1, members);
+        let mut options = founder_options(host, HOSTS);
         (options.log.segment_bytes, options.log.reserve_bytes) = (4 << 20, 256 << 10);
         cluster.world.start(host, &options).unwrap();
         cluster.world.add(0, Call { host, caller: SET_UP, what: Ask::open(Box::new(Register(0))) });

@@ -10,14 +10,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use raftcore_host::engine::{Ask, CommandKind, Job, Request};
-use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, Random, World, address_text};
-use raftcore_host::{Answer, Event as HostEvent, Options};
+use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, Random, World};
+use raftcore_host::{Answer, Event as HostEvent};
 use raftcore_log::PowerLoss;
 
 use crate::disks::with_cloud_disks;
 use crate::failure::{self, check};
 use crate::history::{History, lock};
-use crate::host::{LINK_LATENCY, SEGMENT_BYTES};
+use crate::host::{LINK_LATENCY, SEGMENT_BYTES, founder_options};
 use crate::machine::{Machine, SnapshotCalls, read_state};
 use crate::plan::Plan;
 use crate::simulator::trace;
@@ -162,8 +162,7 @@ impl Crowd {
             return;
         }
         trace!(self, "host {} starts", host + 1);
-        let members = (1..=HOSTS as u64).map(|id| (id, address_text(id)));
-        let mut options = Options::new(host as u64 + 1, members);
+        let mut options = founder_options(host, HOSTS);
         options.election_timeout = Duration::from_micros(self.plan.timeout);
         options.snapshot_entries = 3;
         options.balance_leaders = true;

@@ -7,15 +7,14 @@ use std::io::{self, Read, Write};
 use std::time::Duration;
 
 use raftcore_host::engine::{Ask, CommandKind, Job, Request};
-use raftcore_host::testing::parts::{
-    Conditions, Harness, MILLIS, Random, SECONDS, World, address_text,
-};
-use raftcore_host::{Answer, ApplyError, At, ErrorKind, Event as HostEvent, Options, StateMachine};
+use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, Random, SECONDS, World};
+use raftcore_host::{Answer, ApplyError, At, ErrorKind, Event as HostEvent, StateMachine};
 use raftcore_log::Disk;
 
 use crate::disks::with_cloud_disks;
 use crate::exemptions::allowed;
 use crate::failure::{self, check};
+use crate::host::founder_options;
 use crate::simulator::{seconds, trace};
 
 const FILE: u64 = 32 << 10;
@@ -66,8 +65,7 @@ impl Drain {
         let hosts = self.world.hosts.len();
         let snapshot_bytes = self.random.pick(&[4 * FILE, 1000 * FILE]);
         for host in 0..hosts {
-            let members = (1..=hosts as u64).map(|id| (id, address_text(id)));
-            let mut options = Options::new(host as u64 + 1, members);
+            let mut options = founder_options(host, hosts);
             (options.log.segment_bytes, options.log.reserve_bytes) = (FILE, FILE);
             options.snapshot_bytes = snapshot_bytes;
             self.world.start(host, &options).expect("a host should start on an empty disk");

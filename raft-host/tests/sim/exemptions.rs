@@ -364,11 +364,12 @@ pub(crate) mod allowed {
     pub(crate) const CRASHES_WITHOUT_BLAME: u32 = 2;
 
     /// A second cluster need not answer calls if its founder at the borrowed address has stopped.
+    /// One group is enough, because an order founds all groups or none.
     ///
     /// > host-limits.md: a new founder does not start if an older cluster with the same host id
     /// > dials it: it assumes that it has lost its disk.
-    pub(crate) fn is_mistaken_for_member(sim: &Simulator, founder: usize, group: usize) -> bool {
-        sim.stop_reason(founder, group).is_some()
+    pub(crate) fn is_mistaken_for_member(sim: &Simulator, founder: usize) -> bool {
+        (0..GROUPS).any(|group| sim.stop_reason(founder, group).is_some())
     }
 }
 

@@ -7,13 +7,12 @@ use std::io::{self, Read, Write};
 use std::time::Duration;
 
 use raftcore_host::engine::{Ask, CommandKind, Job, Request};
-use raftcore_host::testing::parts::{
-    Conditions, End, Harness, MILLIS, Random, SECONDS, World, address_text,
-};
-use raftcore_host::{Answer, ApplyError, At, Event, Metrics, Options, StateMachine};
+use raftcore_host::testing::parts::{Conditions, End, Harness, MILLIS, Random, SECONDS, World};
+use raftcore_host::{Answer, ApplyError, At, Event, Metrics, StateMachine};
 
 use crate::disks::cloud_latency;
 use crate::failure::{self, check};
+use crate::host::founder_options;
 use crate::simulator::seconds;
 
 /// The host's default timeouts.
@@ -91,8 +90,7 @@ impl Cluster {
     }
 
     fn start(&mut self, host: usize) {
-        let members = (1..=self.distances.len() as u64).map(|id| (id, address_text(id)));
-        let mut options = Options::new(host as u64 + 1, members);
+        let mut options = founder_options(host, self.distances.len());
         options.log.segment_bytes = 256 << 10;
         options.log.reserve_bytes = 256 << 10;
         self.world.hosts[host].disk_latency =

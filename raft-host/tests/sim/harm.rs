@@ -16,14 +16,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use raftcore_host::engine::{Ask, CommandKind, Job, Request};
-use raftcore_host::testing::parts::{
-    Conditions, Harness, MILLIS, Random, SECONDS, World, address_text,
-};
-use raftcore_host::{Answer, ApplyError, At, Event as HostEvent, Metrics, Options, StateMachine};
+use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, Random, SECONDS, World};
+use raftcore_host::{Answer, ApplyError, At, Event as HostEvent, Metrics, StateMachine};
 
 use crate::disks::cloud_latency;
 use crate::exemptions::{allowed, known_faults, margins};
 use crate::failure::{self, check};
+use crate::host::founder_options;
 use crate::latency::IdealQueue;
 use crate::simulator::{seconds, trace};
 
@@ -243,8 +242,7 @@ impl Harm {
     }
 
     fn start(&mut self, host: usize) {
-        let members = (1..=self.hosts.len() as u64).map(|id| (id, address_text(id)));
-        let mut options = Options::new(host as u64 + 1, members);
+        let mut options = founder_options(host, self.hosts.len());
         options.log.segment_bytes = 256 << 10;
         options.log.reserve_bytes = 256 << 10;
         self.world.hosts[host].disk_latency =

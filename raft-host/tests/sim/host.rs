@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use raftcore_host::engine::{Ask, Engine};
 use raftcore_host::testing::parts::{MILLIS, Random, SECONDS, SimHost, address_text};
-use raftcore_host::{Event as HostEvent, Options, Status};
+use raftcore_host::{Event as HostEvent, FirstStart, Options, Status};
 use raftcore_log::PowerLoss;
 
 use crate::clients::Call;
@@ -30,6 +30,15 @@ pub(crate) const LINK_LATENCY: u64 = 500;
 pub(crate) const SEGMENT_BYTES: u64 = 32 << 10;
 /// The number of bytes of the log that stay in memory.
 pub(crate) const MEMORY_BYTES: u64 = 16 << 10;
+
+/// The options of the host at index `host` in a separate run that empties no folder. All `hosts`
+/// found their groups without an order.
+pub(crate) fn founder_options(host: usize, hosts: usize) -> Options {
+    let members = (1..=hosts as u64).map(|id| (id, address_text(id)));
+    let mut options = Options::new(host as u64 + 1, members);
+    options.first_start = FirstStart::Found;
+    options
+}
 
 /// The simulator's state for a host. The host's disk, address and process are kept separately, in
 /// `Simulator::world`.
@@ -210,10 +219,6 @@ impl Simulator {
 
     pub(crate) fn start(&mut self, host: usize) {
         if self.world.is_up(host) || self.hosts[host].is_off {
-            return;
-        }
-        if !self.prepare_start(host) {
-            self.world.add(self.plan.timeout, Event::Start { host });
             return;
         }
         self.watch_stubs(host);

@@ -10,14 +10,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use raftcore_host::engine::{Ask, CommandKind, Job, Request};
-use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, Random, World, address_text};
-use raftcore_host::{Answer, Event as HostEvent, Metrics, Options, Status};
+use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, Random, World};
+use raftcore_host::{Answer, Event as HostEvent, Metrics, Status};
 use raftcore_log::PowerLoss;
 
 use crate::disks::with_cloud_disks;
 use crate::failure::{self, check};
 use crate::history::{History, lock};
-use crate::host::LINK_LATENCY;
+use crate::host::{LINK_LATENCY, founder_options};
 use crate::machine::{Database, Machine, SnapshotCalls};
 use crate::plan::Plan;
 use crate::simulator::trace;
@@ -208,8 +208,7 @@ impl LargeStates {
 
     fn start(&mut self, host: usize) {
         trace!(self, "host {} starts", host + 1);
-        let members = (1..=HOSTS as u64).map(|id| (id, address_text(id)));
-        let mut options = Options::new(host as u64 + 1, members);
+        let mut options = founder_options(host, HOSTS);
         options.election_timeout = Duration::from_micros(self.plan.timeout);
         options.snapshots_on_demand = true;
         options.snapshot_entries = SNAPSHOT_ENTRIES;

@@ -7,10 +7,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use raftcore_host::engine::{Ask, CommandKind, Job, Request};
-use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, SECONDS, World, address_text};
-use raftcore_host::{Answer, ApplyError, At, ErrorKind, Event, Metrics, Options, StateMachine};
+use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, SECONDS, World};
+use raftcore_host::{Answer, ApplyError, At, ErrorKind, Event, Metrics, StateMachine};
 
 use crate::disks::with_cloud_disks;
+use crate::host::founder_options;
 
 const HOSTS: usize = 3;
 /// The time for one command.
@@ -52,8 +53,7 @@ impl Overload {
         let mut this =
             Self { world, latency, counts, calls: 0, succeeded: 0, unknown: 0, unready: 0 };
         for host in 0..HOSTS {
-            let members = (1..=HOSTS as u64).map(|id| (id, address_text(id)));
-            let mut options = Options::new(host as u64 + 1, members);
+            let mut options = founder_options(host, HOSTS);
             options.timeout = Duration::from_micros(timeout);
             (options.log.segment_bytes, options.log.reserve_bytes) = (256 << 10, 256 << 10);
             this.world.start(host, &options).expect("a host should start on an empty disk");

@@ -8,16 +8,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use raftcore::{Body, Message, Storage};
 use raftcore_host::engine::{Ask, CommandKind, Job, Request};
-use raftcore_host::testing::parts::{
-    Conditions, Harness, MILLIS, Random, SECONDS, World, address_text,
-};
+use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, Random, SECONDS, World};
 use raftcore_host::{Answer, Event as HostEvent, Options};
 use raftcore_log::{Folder, PowerLoss};
 
 use crate::disks::MAX_HEALTHY_LATENCY;
 use crate::failover::Nothing;
 use crate::failure::{self, check};
-use crate::host::SEGMENT_BYTES;
+use crate::host::{SEGMENT_BYTES, founder_options};
 use crate::simulator::trace;
 
 const HOSTS: usize = 3;
@@ -45,8 +43,7 @@ pub(crate) struct Promises {
 }
 
 fn options(host: usize) -> Options {
-    let members = (1..=HOSTS as u64).map(|id| (id, address_text(id)));
-    let mut options = Options::new(host as u64 + 1, members);
+    let mut options = founder_options(host, HOSTS);
     options.election_timeout = Duration::from_micros(ELECTION_TIMEOUT);
     options.snapshot_entries = 40;
     (options.log.segment_bytes, options.log.reserve_bytes) = (SEGMENT_BYTES, SEGMENT_BYTES);

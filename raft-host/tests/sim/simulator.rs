@@ -68,6 +68,10 @@ pub(crate) enum Event {
         life: u64,
         call: BackupCall,
     },
+    /// The operator looks whether these hosts need an order to found their groups.
+    Found {
+        founders: std::ops::Range<usize>,
+    },
     Client,
     /// Clients send more commands than the group can apply, up to the time `until`.
     Overload {
@@ -179,6 +183,7 @@ impl Harness for Simulator {
             Event::Reopen { host, life, group } => self.reopen(host, life, group),
             Event::Reset { end } => self.reset(end),
             Event::OpenBackup { host, life, call } => self.open_backup(host, life, call),
+            Event::Found { founders } => self.order_founding(founders),
             Event::Client => self.client(),
             Event::Overload { group, until } => self.send_burst(group, until),
             Event::Fault => self.fault(),

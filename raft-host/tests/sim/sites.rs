@@ -7,10 +7,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use raftcore_host::engine::{Ask, CommandKind, Job, Request};
-use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, SECONDS, World, address_text};
-use raftcore_host::{Answer, Event, Metrics, Options};
+use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, SECONDS, World};
+use raftcore_host::{Answer, Event, Metrics};
 
 use crate::disks::with_cloud_disks;
+use crate::host::founder_options;
 use crate::lasting::Counter;
 
 const HOSTS: usize = 3;
@@ -85,8 +86,7 @@ impl Sites {
     }
 
     fn start(&mut self, host: usize) {
-        let members = (1..=HOSTS as u64).map(|id| (id, address_text(id)));
-        let mut options = Options::new(host as u64 + 1, members);
+        let mut options = founder_options(host, HOSTS);
         options.preferred_leaders = self.setup.preferred.to_vec();
         options.balance_leaders = self.setup.balances;
         options.log.segment_bytes = 256 << 10;

@@ -9,15 +9,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use raftcore_host::engine::{Ask, CommandKind, Job, Reader, Request};
-use raftcore_host::testing::parts::{
-    Conditions, Harness, MILLIS, Random, SECONDS, World, address_text,
-};
+use raftcore_host::testing::parts::{Conditions, Harness, MILLIS, Random, SECONDS, World};
 use raftcore_host::{Answer, ApplyError, At, Event as HostEvent, Options, StateMachine};
 use raftcore_log::PowerLoss;
 
 use crate::disks::{SHORTEST_TAIL, tail};
 use crate::failure::{self, check};
 use crate::history::lock;
+use crate::host::founder_options;
 use crate::simulator::trace;
 
 const HOSTS: usize = 3;
@@ -116,7 +115,7 @@ pub(crate) struct Tails {
 impl Tails {
     pub(crate) fn new(seed: u64, trace_level: u64) -> Self {
         let mut random = Random::new(seed);
-        let mut options = Options::new(1, (1..=HOSTS as u64).map(|id| (id, address_text(id))));
+        let mut options = founder_options(0, HOSTS);
         (options.log.segment_bytes, options.log.reserve_bytes) = (4 << 20, 256 << 10);
         Self {
             world: World::new(random.next(), HOSTS),

@@ -8,7 +8,7 @@
 //!    follows before any host starts.
 //! 2. **A host with outdated data first reaches a *witness*: a host that knew its later state.**
 //!    Only then may it work with other hosts. This applies to a host on an old copy of its data
-//!    folder, to a clone, and to a wiped founder.
+//!    folder, and to a clone.
 //!    * A host on an old copy of its data folder at first connects only to witnesses. This lasts
 //!      until a witness refuses the copy as outdated. A group's only voter could run without
 //!      meeting any witness, so its folder is never copied.
@@ -19,21 +19,15 @@
 //!      reached the members. A leader sends entries before it stores them. So even a restarted
 //!      leader can lack entries that it has sent. Without the pause, the members could mistake the
 //!      clone for such a restart.
-//!    * A wiped founder does not know that its group exists, and could create it again. A sole
-//!      founder therefore starts only while another member is trying to connect to it. If several
-//!      founders are all wiped, none of them can tell the others about the group. The simulator
-//!      then starts one as a joining host, which never creates a group.
 //! 3. **Only a minority of the voters has a wrong clock.** Otherwise the only guarantee for a
 //!    command's timestamp, `at.time`, is that it never decreases. The timestamp may lag until a
 //!    majority with correct clocks is connected.
-
-use raftcore_host::testing::parts::{SECONDS, address_text};
 
 use crate::clients::Access;
 use crate::conditions::MAX_LATENESS;
 use crate::history::lock;
 use crate::roster::{Roster, place};
-use crate::simulator::{CLONE, GROUPS, HOSTS, Simulator, trace};
+use crate::simulator::{CLONE, GROUPS, Simulator};
 
 /// The time, in election timeouts, that a peer needs to become a witness: a host that can recognise
 /// a copy of a data folder as outdated. The peer must be in contact with the folder's host for this
@@ -159,47 +153,6 @@ impl Simulator {
         if (0..GROUPS).any(leads) {
             self.pause(host, self.plan.timeout);
         }
-    }
-
-    /// Whether `host` may start now. If all founders have lost their data folders, starting one of
-    /// them could create the group a second time. This method then applies rule 2 of the module
-    /// documentation: it may delay the start, or make `host` start as a joining host.
-    pub(crate) fn prepare_start(&mut self, host: usize) -> bool {
-        let founders = self.plan.founders;
-        let is_blank = |host: usize| {
-            let folder = &self.hosts[host].folder;
-            folder.generation > 0 && folder.numbers.contains(&0)
-        };
-        let joins = self.hosts[host]
-            .list
-            .as_ref()
-            .is_some_and(|list| list.iter().all(|(id, _)| *id != self.hosts[host].id));
-        if host >= founders || joins || !(0..founders).all(is_blank) {
-            return true;
-        }
-        let address = address_text(self.world.hosts[host].address);
-        let dials = |other: usize, group: usize| {
-            let members = self.hosts[other].status(group).map(|status| &status.members[..]);
-            other != host
-                && self.is_healthy(other)
-                && self.hosts[other].folder.copy.is_none()
-                && self.stop_reason(other, group).is_none()
-                && members.unwrap_or(&[]).iter().any(|m| place(m) == host && m.address == address)
-        };
-        let stays = |roster: &Roster| roster.has(host) && roster.leaving[host] == 0;
-        let is_dialed = (0..GROUPS).all(|group| (0..HOSTS).any(|other| dials(other, group)));
-        if founders == 1 && self.rosters.iter().all(stays) && is_dialed {
-            self.repair();
-            self.quiet_until =
-                self.quiet_until.max(self.world.now + 5 * SECONDS + 6 * self.plan.timeout);
-            return true;
-        }
-        if self.random.percent(80) {
-            return false;
-        }
-        trace!(self, "operator: starts host {} as a joining host", host + 1);
-        self.hosts[host].list = Some(self.list_of((0..HOSTS).filter(|&other| other != host)));
-        true
     }
 
     /// Records in each group's history whether the commands' timestamps can still be trusted. They

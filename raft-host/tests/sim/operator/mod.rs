@@ -139,6 +139,9 @@ impl Simulator {
         let has_copies = self.plan.has(Feature::OldCopy) || self.plan.has(Feature::Recover);
         self.operator.withholds_group =
             has_copies && self.operator.restored_from_term.is_none() && self.random.percent(75);
+        if self.operator.restored_from_term.is_none() {
+            self.order_founding(0..self.plan.founders);
+        }
         if self.plan.has(Feature::FounderList) {
             self.give_founder_wrong_list();
         }

@@ -1,9 +1,13 @@
-//! What the simulated operator does to the hosts' processes and settings: power, addresses, the
-//! `members` option and clocks.
+//! What the simulated operator does to the hosts' processes and settings: the founding, power,
+//! addresses, the `members` option and clocks.
 
+use std::ops::Range;
+
+use raftcore_host::engine::Ask;
 use raftcore_host::testing::parts::{Harness, SECONDS, address_text};
 use raftcore_log::SimDisk;
 
+use crate::clients::Call;
 use crate::exemptions::allowed;
 use crate::failure::check;
 use crate::plan::Feature;
@@ -13,6 +17,32 @@ use crate::simulator::{Event, FOREIGN_HOSTS, GROUPS, HOSTS, Simulator, trace};
 const HOUR: i64 = 3600 * SECONDS as i64;
 
 impl Simulator {
+    /// Orders a random one of `founders` to found its groups. The operator repeats the order only
+    /// if it has failed and a group is still missing, or if it has found no group open.
+    pub(crate) fn order_founding(&mut self, founders: Range<usize>) {
+        let states = &self.hosts[founders.clone()];
+        let exists =
+            |group| states.iter().filter_map(|it| it.status(group)).any(|it| it.member != 0);
+        let is_founded =
+            (0..GROUPS).all(exists) || self.clients.has_order_succeeded && (0..GROUPS).any(exists);
+        let is_installing = if founders.start == 0 {
+            !self.operator.is_active
+        } else {
+            self.operator.has_displaced_host()
+        };
+        if !is_installing {
+            return;
+        }
+        let host = founders.start + self.random.index(founders.len());
+        let is_pending = founders.clone().any(|host| self.clients.is_ordering(host));
+        if !is_founded && !is_pending && self.world.is_up(host) && !self.clients.is_opening(host) {
+            trace!(self, "operator: orders {} to found its groups", self.hosts[host]);
+            self.clients.has_order_succeeded = false;
+            self.ask_within(self.plan.progress_bound(), host, 0, Call::Found, Ask::Found);
+        }
+        self.world.add(self.plan.timeout / 2, Event::Found { founders });
+    }
+
     pub(crate) fn restart(&mut self, host: usize) {
         if self.world.is_up(host) {
             self.crash(host, None);
@@ -61,15 +91,12 @@ impl Simulator {
         self.hosts[host].folder.may_refuse = [true; GROUPS];
     }
 
-    /// Restarts a host with a wrong `members` option, unless some host already has a wrong one.
-    /// Several hosts with wrong lists could agree with each other and bootstrap a second group.
+    /// Restarts a host with a wrong `members` option, and corrects it later.
     pub(super) fn give_wrong_list(&mut self, host: usize) {
-        if self.hosts[..HOSTS].iter().all(|host| host.list.is_none()) {
-            let (founders, extra) = (self.plan.founders, self.random.index(HOSTS));
-            self.set_list(host, (0..HOSTS).filter(|&h| h < founders || h == host || h == extra));
-            self.restart(host);
-            self.later(20, move |this| this.correct_list(host));
-        }
+        let (founders, extra) = (self.plan.founders, self.random.index(HOSTS));
+        self.set_list(host, (0..HOSTS).filter(|&h| h < founders || h == host || h == extra));
+        self.restart(host);
+        self.later(20, move |this| this.correct_list(host));
     }
 
     /// Gives the last founder a wrong `members` option: the list either has an extra host or omits
@@ -96,9 +123,8 @@ impl Simulator {
     }
 
     pub(super) fn correct_list(&mut self, host: usize) {
-        let id = self.hosts[host].id;
-        if self.hosts[host].list.take_if(|list| list.iter().any(|entry| entry.0 == id)).is_some() {
-            trace!(self, "operator: corrects the members option of host {id}");
+        if self.hosts[host].list.take().is_some() {
+            trace!(self, "operator: corrects the members option of host {}", host + 1);
             self.restart(host);
         }
     }
@@ -149,6 +175,7 @@ impl Simulator {
                 .fill(foreign_host == FOREIGN_HOSTS.start && !self.plan.has(Feature::ClusterNames));
             self.switch_on(foreign_host);
         }
+        self.order_founding(FOREIGN_HOSTS);
         // Make the first cluster add `host`, whose address now belongs to a host of the second
         // cluster. The second cluster's host may then receive the invitation to join while it is
         // still bootstrapping its own groups.
@@ -164,7 +191,7 @@ impl Simulator {
     pub(super) fn return_address(&mut self, host: usize) {
         for group in 0..GROUPS {
             let answers = self.histories.of(FOREIGN_HOSTS.start, group).answers;
-            let is_refused = allowed::is_mistaken_for_member(self, FOREIGN_HOSTS.start, group);
+            let is_refused = allowed::is_mistaken_for_member(self, FOREIGN_HOSTS.start);
             check!(
                 answers > 20 || is_refused,
                 "second-cluster",
