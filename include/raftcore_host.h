@@ -397,7 +397,9 @@ typedef struct raftcore_host_options {
     /// This host's id. It must be above zero, and unique among the hosts of its groups.
     uint64_t id;
     /// The initial members, each of which must have the same list. A host that is not among them
-    /// needs listen, may leave the list empty, and waits until a member adds it.
+    /// needs listen, and waits until a member adds it. An empty host joins only the cluster that
+    /// its options point to, so give it the founders' list or a running member. On a network, a new
+    /// folder needs this list or a cluster name.
     const raftcore_address *members;
     /// The number of elements in members.
     size_t member_count;
@@ -458,8 +460,9 @@ typedef struct raftcore_host_options {
     /// Reserved; must be zero.
     uint32_t reserved2;
     /// The name of the cluster, 1 to 255 bytes. Hosts with different cluster names refuse each
-    /// other's connections; a host without a name accepts any name. The name is not stored on disk.
-    /// Default none.
+    /// other's connections; a host without a name accepts any name. An empty host may join a
+    /// cluster that has its name, even if no host in members confirms that. The name is not stored
+    /// on disk. Default none.
     const char *cluster;
 #if defined(__arm__)
     /// Explicit padding on 32-bit ARM. It ensures that a field added later increases the struct's

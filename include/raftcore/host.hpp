@@ -49,7 +49,8 @@ template <auto F, class... A> result<std::vector<raftcore_recovered>> recover(A.
 /// raftcore_host.h documents the fields.
 struct host_options {
     uint64_t id = 0;
-    /// The initial members: host ids and their addresses. May be empty on a host that joins.
+    /// The initial members: host ids and their addresses. A host that joins lists them or a running
+    /// member. On a network, a new folder needs this list or a `cluster` name.
     std::map<uint64_t, std::string> members = {};
     std::string listen = {}, address = {};
     timeout call_timeout = {}, election_timeout = {};

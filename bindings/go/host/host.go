@@ -37,8 +37,9 @@ type Options struct {
 	// ID identifies this host. It is above zero, and unique among the hosts of its groups.
 	ID uint64
 	// Members lists the initial members and their addresses. Each of them must have the same list.
-	// A host that is not listed needs Listen, may leave Members nil, and waits until a member adds
-	// it.
+	// A host that is not listed needs Listen, and waits until a member adds it. An empty host joins
+	// only the cluster that its options point to, so give it the founders' list or a running
+	// member. On a network, a new folder needs this list or a Cluster name.
 	Members map[uint64]string
 	// Listen is the address to listen on, such as ":7100" for all interfaces. Default: this host's
 	// address in Members.
@@ -86,7 +87,8 @@ type Options struct {
 	// ones.
 	FirstStart FirstStart
 	// Cluster is the name of the cluster, at most 255 bytes. Hosts with different names reject each
-	// other; a host without a name accepts any. The name is not stored.
+	// other; a host without a name accepts any. An empty host may join a cluster that has its name,
+	// even if no host in Members confirms that. The name is not stored.
 	Cluster string
 	// Metadata is up to 1,024 bytes of information about this host, such as the address of its HTTP
 	// server. Every member shows it in its [Status].

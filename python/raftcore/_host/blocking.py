@@ -77,7 +77,11 @@ class Host:
     any number of groups.
 
     `members` maps the ids of the initial members to their addresses, and is the same on all of
-    them. A host that is not listed needs `listen`, may pass `{}`, and waits until a member adds it.
+    them. A host that is not listed needs `listen`, and waits until a member adds it. An empty host
+    joins only the cluster that its options point to, so give it the founders' list, a running
+    member, or the `cluster` name of the other hosts. On a network, a new folder with neither
+    `members` nor a name is refused.
+
     `listen` is the address to bind, if that differs from this host's entry in `members`. `address`
     is the address that other hosts connect to. `timeout` is the time limit for each call (default
     10 seconds). An election starts after `election_timeout` seconds without a leader (default 1).

@@ -172,3 +172,20 @@ fn status_shows_the_connection_error_of_a_member_until_it_is_removed() {
     });
     site.until_it("status 1 --json", |ran| errors(ran) == json!([]));
 }
+
+#[test]
+fn members_add_says_why_an_empty_host_refuses_and_its_advice_helps() {
+    let mut site = Site::started(2);
+    let mut options = site.options(2);
+    options.cluster = None;
+    site.start_with("2", &options);
+    let add = format!("members add 1 2 {} --wait --yes --timeout 2", site.address(2));
+    let refused = site.until_it(&add, |ran| ran.errors.contains("cannot join"));
+    refused.says("the options of host 2 do not point to that cluster. List a running member");
+    refused.says("the address in `raftcore members add`");
+
+    site.stop(2);
+    options.members.insert(1, site.address(1).to_owned());
+    site.start_with("2", &options);
+    site.until(&format!("members add 1 2 {} --wait --yes", site.address(2)));
+}

@@ -53,7 +53,9 @@ pub struct raftcore_host_options {
     /// This host's id. It must be above zero, and unique among the hosts of its groups.
     pub id: u64,
     /// The initial members, each of which must have the same list. A host that is not among them
-    /// needs listen, may leave the list empty, and waits until a member adds it.
+    /// needs listen, and waits until a member adds it. An empty host joins only the cluster that
+    /// its options point to, so give it the founders' list or a running member. On a network, a new
+    /// folder needs this list or a cluster name.
     pub members: *const raftcore_address,
     /// The number of elements in members.
     pub member_count: usize,
@@ -114,8 +116,9 @@ pub struct raftcore_host_options {
     /// Reserved; must be zero.
     pub reserved2: u32,
     /// The name of the cluster, 1 to 255 bytes. Hosts with different cluster names refuse each
-    /// other's connections; a host without a name accepts any name. The name is not stored on disk.
-    /// Default none.
+    /// other's connections; a host without a name accepts any name. An empty host may join a
+    /// cluster that has its name, even if no host in members confirms that. The name is not stored
+    /// on disk. Default none.
     pub cluster: *const c_char,
     /// Explicit padding on 32-bit ARM. It ensures that a field added later increases the struct's
     /// size, rather than occupying implicit padding.

@@ -35,7 +35,8 @@ impl NewGroup {
     }
 
     /// Gives the group its own initial members, with their addresses. The list must be the same on
-    /// all listed hosts. A host that is not listed waits until a member adds it.
+    /// all listed hosts. A host that is not listed waits until a member adds it. So to move a
+    /// group to a host, open it there with a list that lacks that host.
     #[must_use]
     pub fn with_members<A: Into<String>>(
         mut self,

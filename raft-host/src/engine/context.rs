@@ -8,6 +8,7 @@ use std::time::Duration;
 use raftcore::Ready;
 
 use super::disk::Disk;
+use super::formats::cluster_hashes::ClusterHashes;
 use super::formats::frame::Frame;
 use super::ids::{Endpoint, GroupId, HostId, mix};
 use super::membership::orders::Orders;
@@ -30,6 +31,7 @@ pub(crate) struct Settings {
     /// The address that this host advertises. With `None`, the groups keep the address that they
     /// have stored for this host.
     pub(crate) address: Option<String>,
+    pub(crate) hashes: Arc<ClusterHashes>,
     /// Until this time, this host does not found (create) a new group, because members of an
     /// existing group may still connect to it.
     pub(crate) founding_wait_ends: Option<Duration>,

@@ -43,6 +43,9 @@ impl Setup {
         if is_new_folder && !defects.is_empty() {
             return Err(Error::misuse(defects.swap_remove(0)));
         }
+        if is_new_folder {
+            check_points_to_cluster(&options, listen[0])?;
+        }
         defects.extend(loopback_warning);
         match identity.as_ref().map(|identity| certified_address(&options, &listen, identity)) {
             Some(Ok(Some(address))) => options.address = Some(address),
@@ -52,6 +55,19 @@ impl Setup {
         defects.extend(identity.as_ref().and_then(Identity::revocation_warning));
         Ok(Self { options, listen, identity, warnings: defects })
     }
+}
+
+/// Refuses a new host on a network whose options point to no cluster. A used folder needs no such
+/// options while it is a member. If it is none, it refuses an invitation with the same advice.
+fn check_points_to_cluster(options: &Options, listen: SocketAddr) -> Result<(), Error> {
+    let is_on_loopback = options.is_on_loopback(&options.address_for_others(listen));
+    if options.members.is_empty() && options.cluster.is_none() && !is_on_loopback {
+        return Err(Error::misuse(
+            "the folder is new, and the options do not say which cluster this host may join: list \
+             a running member in `members`, or give all hosts one `cluster` name",
+        ));
+    }
+    Ok(())
 }
 
 /// Checks the ids and addresses of a group's initial members. The error names the cause.

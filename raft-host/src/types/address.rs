@@ -108,6 +108,14 @@ impl<'a> Address<'a> {
         a.port != b.port || a.ip().is_some() == b.ip().is_some() && !a.is_same(&b)
     }
 
+    /// One spelling for all texts that [`are_same`](Self::are_same). No name is resolved.
+    pub(crate) fn normal(text: &str) -> String {
+        let Ok(address) = Address::parse(text) else { return text.to_owned() };
+        let ip = address.ip().filter(|_| !address.host.contains('%'));
+        let host = ip.map_or_else(|| address.name().to_ascii_lowercase(), |ip| ip.to_string());
+        format!("{host}:{}", address.port)
+    }
+
     fn name(&self) -> &str {
         self.host.trim_end_matches('.')
     }

@@ -57,15 +57,19 @@ pub struct Options {
     /// The id of this host: a number above zero that no other host of its groups has.
     pub id: u64,
     /// The initial members and their addresses. Each of them must have the same list. A host that
-    /// is not listed needs `listen`, may leave the list empty, and waits until a member adds it. To
-    /// reach a member, a host dials both the address given here and the addresses that its groups
-    /// have stored for that member. An address is `name:port`, `1.2.3.4:port` or `[::1]:port`;
-    /// spaces around it are ignored.
+    /// is not listed needs `listen`, and waits until a member adds it. An empty host joins only the
+    /// cluster that its options point to, so give it the founders' list or a running member. On a
+    /// network, a new folder needs this list or a `cluster` name.
+    ///
+    /// To reach a member, a host dials both the address given here and the addresses that its
+    /// groups have stored for that member. An address is `name:port`, `1.2.3.4:port` or
+    /// `[::1]:port`; spaces around it are ignored.
     pub members: BTreeMap<u64, String>,
     /// Whether this host creates its groups or joins existing ones. Default [`FirstStart::Auto`].
     pub first_start: FirstStart,
     /// The name of the cluster, 1 to 255 bytes. Hosts with different names refuse each other. The
-    /// check is skipped if either host has no name. The name is not stored. Default none.
+    /// check is skipped if either host has no name. An empty host may join a cluster that has its
+    /// name, even if no host in `members` confirms that. The name is not stored. Default none.
     pub cluster: Option<String>,
     /// The address to listen on, or `:port` for all interfaces. If `None`, the host listens on its
     /// own address in `members`.

@@ -48,7 +48,7 @@ fn hosts_with_different_initial_member_lists_start_only_once_the_lists_agree() {
 fn start_without_a_way_to_the_group(cluster: &mut Cluster) {
     cluster.add_address(2);
     let mut options = cluster.options(2);
-    options.members = [(9, free_address())].into();
+    options.members.clear();
     cluster.start_with(2, &options);
 }
 

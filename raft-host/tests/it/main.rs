@@ -25,6 +25,7 @@ mod futures;
 mod groups;
 mod health;
 mod interruptions;
+mod joining;
 mod leader_tasks;
 mod log_warnings;
 mod lost_disks;

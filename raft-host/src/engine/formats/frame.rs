@@ -7,9 +7,12 @@
 //! Adjacent protocol versions are compatible: a receiver skips frames of an unknown kind, and new
 //! fields are added at the end of a body.
 
+use std::sync::Arc;
+
 use bytes::{Buf, Bytes, BytesMut};
 use raftcore::{Message, wire};
 
+use super::cluster_hashes::ClusterHashes;
 use super::command::Origin;
 use super::founding::View;
 use super::health_report::{HealthReport, LeaderReport};
@@ -109,9 +112,11 @@ pub(crate) enum GroupFrame {
         origin: Origin,
     },
     /// A leader invites the receiver to join the group as `member`. The invitation applies to the
-    /// receiver's current data folder.
+    /// receiver's current data folder. A leader whose `members` is empty sends no `hashes`. They
+    /// end the body, where 0.1.9 ignores them.
     Invite {
         member: MemberId,
+        hashes: Option<Arc<ClusterHashes>>,
     },
     InviteAnswer {
         member: MemberId,
@@ -386,10 +391,11 @@ impl GroupFrame {
                 put_text(out, reason.as_deref());
                 out.put_u64(origin.0);
             }
-            Self::Invite { member }
-            | Self::MemberQuery { member }
-            | Self::Left { member }
-            | Self::Removed { member } => {
+            Self::Invite { member, hashes } => {
+                out.put_u64(member.0);
+                hashes.iter().for_each(|hashes| hashes.put(out));
+            }
+            Self::MemberQuery { member } | Self::Left { member } | Self::Removed { member } => {
                 out.put_u64(member.0);
             }
             Self::InviteAnswer { member, refusal } => {
@@ -429,7 +435,10 @@ impl GroupFrame {
                 let reason = take_text(&mut from)?;
                 Self::NotProposed { first, reason, origin: Origin(from.u64()?) }
             }
-            INVITE => Self::Invite { member: MemberId(from.u64()?) },
+            INVITE => Self::Invite {
+                member: MemberId(from.u64()?),
+                hashes: ClusterHashes::take(&mut from).map(Arc::new),
+            },
             INVITE_ANSWER => {
                 Self::InviteAnswer { member: MemberId(from.u64()?), refusal: take_text(&mut from)? }
             }
@@ -467,6 +476,10 @@ mod tests {
     use crate::engine::formats::records::Founders;
     use crate::engine::formats::report::Digest;
     use crate::engine::ids::{FolderId, GroupIdentity, HostId};
+
+    fn hashes(name: Option<u64>) -> Option<Arc<ClusterHashes>> {
+        Some(Arc::new(ClusterHashes { name, members: vec![(HostId(1), 29)] }))
+    }
 
     fn all() -> Vec<Frame> {
         let group = GroupId(6);
@@ -521,7 +534,9 @@ mod tests {
             GroupFrame::Forward { term: 8, part: bytes() },
             GroupFrame::NotProposed { first: 9, reason: reason(), origin: Origin(1) },
             GroupFrame::NotProposed { first: 9, reason: None, origin: Origin(1) },
-            GroupFrame::Invite { member },
+            GroupFrame::Invite { member, hashes: None },
+            GroupFrame::Invite { member, hashes: hashes(None) },
+            GroupFrame::Invite { member, hashes: hashes(Some(30)) },
             GroupFrame::InviteAnswer { member, refusal: reason() },
             GroupFrame::MemberQuery { member },
             GroupFrame::Left { member },
@@ -612,6 +627,17 @@ mod tests {
         assert_eq!(sent, with_text(b""));
         let mut received = with_text(b"host 1 is not a founder of group 6");
         assert_eq!(Frame::take(&mut received, MAX_FRAME_BYTES), Ok(Some(answer)));
+    }
+
+    #[test]
+    fn the_hashes_of_an_invitation_follow_its_member() {
+        let body = |hashes| {
+            let mut bytes = BytesMut::new();
+            GroupFrame::Invite { member: MemberId(13), hashes }.put(&mut bytes);
+            bytes
+        };
+        assert_eq!(body(None), 13u64.to_le_bytes()[..]);
+        assert!(body(hashes(None)).starts_with(&body(None)));
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! The storage and wire formats of the host. These modules only encode and decode.
 
 pub(crate) mod backup;
+pub(crate) mod cluster_hashes;
 pub(crate) mod command;
 pub(crate) mod decision;
 pub(crate) mod entry;

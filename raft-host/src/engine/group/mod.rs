@@ -235,13 +235,14 @@ impl Group {
         match (&mut self.phase, frame) {
             (
                 Phase::Founding(pending_member, _) | Phase::Joining(pending_member),
-                GroupFrame::Invite { member },
+                GroupFrame::Invite { member, hashes },
             ) => {
-                if let Err(failure) = pending_member.on_invite(sender, tag, member, context) {
+                let invitation = (member, hashes.as_deref());
+                if let Err(failure) = pending_member.on_invite(sender, tag, invitation, context) {
                     self.end(&failure, context);
                 }
             }
-            (Phase::Ended(ended), GroupFrame::Invite { member }) if self.closing.is_none() => {
+            (Phase::Ended(ended), GroupFrame::Invite { member, .. }) if self.closing.is_none() => {
                 let refusal = Some(format!(
                     "it has stopped in this group and must be restarted ({})",
                     ended.reason

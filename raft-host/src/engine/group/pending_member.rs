@@ -9,14 +9,15 @@ use raftcore_log::GroupStorage;
 
 use super::running::Running;
 use crate::engine::commands::Calls;
-use crate::engine::context::Context;
+use crate::engine::context::{Context, Settings};
 use crate::engine::failure::Failure;
+use crate::engine::formats::cluster_hashes::ClusterHashes;
 use crate::engine::formats::founding::{MembershipState, View};
 use crate::engine::formats::frame::{Frame, GroupFrame};
 use crate::engine::formats::records::{Founders, GroupRecords, MemberIdentity};
 use crate::engine::ids::{Endpoint, GroupId, GroupTag, HostId, MemberId, Route};
 use crate::engine::machine::Machine;
-use crate::engine::membership::joining::{self, Reference, Reply};
+use crate::engine::membership::joining::{self, Facts, Reference, Reply};
 use crate::engine::peers::Sender;
 use crate::engine::peers::directory::Listing;
 use crate::types::options::FirstStart;
@@ -159,24 +160,13 @@ impl PendingMember {
         &mut self,
         sender: Sender,
         tag: GroupTag,
-        member: MemberId,
+        (member, hashes): (MemberId, Option<&ClusterHashes>),
         context: &mut Context,
     ) -> Result<(), Failure> {
-        self.references.insert(sender.endpoint, Reference::Member(tag.identity));
-        let waits_until = *self.first_invited.get_or_insert(context.now())
-            + context.election_timeout() * REFERENCE_ELECTION_TIMEOUTS;
-        let hosts: Vec<HostId> = context.named_hosts().collect();
-        if self.named.is_empty() {
-            let list = |&host| context.peers.directory.list(Route { host, folder: None }, None);
-            self.named = hosts.iter().map(list).collect();
-            context.have_members_changed = true;
-        }
-        let ask = |host| match self.ask_reference(host, context) {
-            Reference::Pending if context.now() >= waits_until => (host, Reference::Silent),
-            reference => (host, reference),
-        };
-        let references: Vec<_> = hosts.into_iter().map(ask).collect();
-        let refusal = match joining::reply(tag.identity, &references) {
+        let own = context.host();
+        let inviter = sender.endpoint.host;
+        // raft-cli/src/wording.rs matches the beginnings of these messages.
+        let refusal = match self.judge_invitation(sender, tag, hashes, context) {
             Reply::Wait => return Ok(()),
             Reply::Accept => {
                 if self.records.claim(MemberIdentity { member, identity: tag.identity }) {
@@ -186,22 +176,55 @@ impl PendingMember {
                 }
                 None
             }
-            Reply::OtherCluster(named) => {
-                let own = context.host();
-                let inviter = sender.endpoint.host;
-                // raft-cli/src/wording.rs matches the beginning of this message.
-                let reason = format!(
-                    "host {inviter} has added host {own}, but the `members` option of host {own} \
-                     lists host {named}, which belongs to another cluster or is creating one. \
-                     Correct `members`, or the address in add_member"
-                );
-                context.warn(tag.group, reason.clone());
-                Some(reason)
-            }
+            Reply::OtherCluster(named) => Some(format!(
+                "host {inviter} has added host {own}, but the `members` option of host {own} \
+                 lists host {named}, which belongs to another cluster or is creating one. \
+                 Correct `members`, or the address in add_member"
+            )),
+            Reply::Unconfirmed => Some(format!(
+                "host {inviter} has added host {own}, but the options of host {own} do not point \
+                 to that cluster. List a running member of the group in its option `members`, or \
+                 give all hosts one `cluster` name. Or correct the address in add_member"
+            )),
         };
+        refusal.iter().for_each(|reason| context.warn(tag.group, reason));
         let answer = GroupFrame::InviteAnswer { member, refusal };
         context.send_after_sync(sender.endpoint, Frame::Group(tag, answer));
         Ok(())
+    }
+
+    /// Asks the hosts in the `members` option about an invitation, and applies the rule to what is
+    /// known so far.
+    fn judge_invitation(
+        &mut self,
+        sender: Sender,
+        tag: GroupTag,
+        theirs: Option<&ClusterHashes>,
+        context: &mut Context,
+    ) -> Reply {
+        self.references.insert(sender.endpoint, Reference::Member(tag.identity));
+        let waits_until = *self.first_invited.get_or_insert(context.now())
+            + context.election_timeout() * REFERENCE_ELECTION_TIMEOUTS;
+        let hosts: Vec<HostId> = context.named_hosts().collect();
+        if self.named.is_empty() {
+            let list = |&host| context.peers.directory.list(Route { host, folder: None }, None);
+            self.named = hosts.iter().map(list).collect();
+            context.have_members_changed = true;
+        }
+        let references: Vec<_> =
+            hosts.into_iter().map(|host| (host, self.ask_reference(host, context))).collect();
+        let Settings { options, address, hashes, .. } = &context.settings;
+        joining::reply(&Facts {
+            host: context.host(),
+            own: hashes,
+            is_on_loopback: options.is_on_loopback(address.as_deref().unwrap_or_default()),
+            is_tied: self.records.knows(tag.identity)
+                || context.peers.fits_as_member(sender.connection),
+            inviter: tag.identity,
+            theirs,
+            references: &references,
+            has_waited: context.now() >= waits_until,
+        })
     }
 
     /// Asks `host`, which is listed in the `members` option, what it knows about this group. Does

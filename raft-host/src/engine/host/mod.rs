@@ -24,6 +24,7 @@ use super::context::{Context, Settings};
 use super::disk::Disk;
 use super::environment::Request;
 use super::failure::Failure;
+use super::formats::cluster_hashes::ClusterHashes;
 use super::formats::command::MAX_METADATA_BYTES;
 use super::group::Running;
 use super::ids::{ConnectionId, GroupId, HostId, mix};
@@ -208,7 +209,12 @@ impl Engine {
             && !stored.is_founder;
         let address = Some(address.to_owned()).filter(|address| !address.is_empty());
         let context = Context {
-            settings: Settings { options: options.clone(), address, founding_wait_ends: None },
+            settings: Settings {
+                options: options.clone(),
+                address,
+                hashes: Arc::new(ClusterHashes::of(options)),
+                founding_wait_ends: None,
+            },
             clocks: Clocks::default(),
             replay: None,
             disk,

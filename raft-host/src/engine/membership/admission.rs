@@ -14,7 +14,7 @@
 //! module `peers::known` detects outdated folders.
 
 use crate::engine::formats::records::{GroupRecords, MemberIdentity};
-use crate::engine::ids::Endpoint;
+use crate::engine::ids::{Endpoint, GroupIdentity};
 
 impl GroupRecords {
     /// Whether this host may take part in creating the group. It may only if its data folder has
@@ -25,6 +25,11 @@ impl GroupRecords {
 
     pub(crate) fn may_take(&self, member_identity: MemberIdentity) -> bool {
         self.claims.contains(&member_identity)
+    }
+
+    /// Whether this data folder has held a member of that group, or has agreed to.
+    pub(crate) fn knows(&self, identity: GroupIdentity) -> bool {
+        self.claims.iter().chain(&self.tombstones).any(|it| it.identity == identity)
     }
 
     /// Records this host's agreement to join a group, with this data folder, as the member
@@ -67,7 +72,7 @@ impl GroupRecords {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::ids::{GroupIdentity, MemberId};
+    use crate::engine::ids::MemberId;
 
     const fn member_identity(member: u64, identity: u64) -> MemberIdentity {
         MemberIdentity { member: MemberId(member), identity: GroupIdentity(identity) }

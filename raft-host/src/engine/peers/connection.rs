@@ -7,7 +7,7 @@ use bytes::BytesMut;
 use crate::engine::environment::Certificate;
 use crate::engine::formats::Protocol;
 use crate::engine::formats::records::Incarnation;
-use crate::engine::ids::{Endpoint, HostId};
+use crate::engine::ids::{Endpoint, GroupTag, HostId};
 
 /// The peer, as its handshake frame (`Hello`) describes it.
 #[derive(Clone, Copy, Debug)]
@@ -49,6 +49,8 @@ pub(super) struct Connection {
     /// Whether the peer was accepted although its certificate has covered none of its addresses so
     /// far: none was known, or this host was joining. See `Peers::recheck_certificates`.
     pub(super) is_unverified: bool,
+    /// The groups that the peer's `Hello` has listed.
+    pub(super) groups: Vec<GroupTag>,
     pub(super) phase: Phase,
     pub(super) input: BytesMut,
     pub(super) output: BytesMut,
@@ -75,6 +77,7 @@ impl Connection {
             is_for_snapshot,
             certificate: None,
             is_unverified: false,
+            groups: Vec::new(),
             input: BytesMut::new(),
             output: BytesMut::new(),
             told_epoch: 0,

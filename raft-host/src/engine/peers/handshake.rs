@@ -108,14 +108,18 @@ impl Local {
             let hosts = [(self.host, own.clone()), (hello.host, other.clone())];
             return Err(Refusal::ClusterName { hosts });
         }
-        let mut shared = hello.groups.iter().filter(|tag| self.groups.contains_key(&tag.group));
-        let first = shared.clone().next();
-        match first.filter(|_| !shared.any(|tag| self.groups[&tag.group] == tag.identity)) {
-            Some(tag) => {
-                Err(Refusal::GroupIdentity { hosts: [self.host, hello.host], group: tag.group })
-            }
+        match self.conflict(&hello.groups) {
+            Some(group) => Err(Refusal::GroupIdentity { hosts: [self.host, hello.host], group }),
             None => Ok(()),
         }
+    }
+
+    /// A group that this host has in common with a peer, if each such group has another identity
+    /// there.
+    pub(super) fn conflict(&self, theirs: &[GroupTag]) -> Option<GroupId> {
+        let mut shared = theirs.iter().filter(|tag| self.groups.contains_key(&tag.group));
+        let first = shared.clone().next()?;
+        (!shared.any(|tag| self.groups[&tag.group] == tag.identity)).then_some(first.group)
     }
 }
 

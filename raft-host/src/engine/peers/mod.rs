@@ -213,6 +213,13 @@ impl Peers {
         connection.is_some_and(|it| address.is_none_or(|address| it.covers(address)))
     }
 
+    /// Whether this host is a member of any group, and its groups fit those of the peer on this
+    /// connection. The handshake has not shown that if this host was still empty then.
+    pub(crate) fn fits_as_member(&self, peer: ConnectionId) -> bool {
+        let fits = |it: &Connection| self.local.conflict(&it.groups).is_none();
+        !self.local.groups.is_empty() && self.connections.get(&peer).is_some_and(fits)
+    }
+
     /// Whether this host should close a redundant connection, because another connection to the
     /// same peer has worked for a while.
     fn is_spare(&self, id: ConnectionId, connection: &Connection, now: Duration) -> bool {

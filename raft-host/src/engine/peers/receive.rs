@@ -164,6 +164,7 @@ impl Peers {
             Frame::Hello(answer).put(&mut connection.output);
         }
         let clock_offset = offset_of(time, clocks.now);
+        connection.groups.clone_from(&hello.groups);
         connection.phase = Phase::Identified(Remote { host, incarnation, protocol, clock_offset });
         self.known.update(host, incarnation);
         Ok(())

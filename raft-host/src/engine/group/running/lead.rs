@@ -136,7 +136,10 @@ impl Running {
         for action in decide(&mut leadership.invitations, &group, &context.peers) {
             match action {
                 Action::Invite(to, member) => {
-                    context.peers.send_to_group(to, self.tag, GroupFrame::Invite { member });
+                    let own = &context.settings.hashes;
+                    let hashes = (!own.members.is_empty()).then(|| own.clone());
+                    let invitation = GroupFrame::Invite { member, hashes };
+                    context.peers.send_to_group(to, self.tag, invitation);
                 }
                 Action::Plan => leadership.should_plan = true,
                 Action::Warn(reason) => context.warn(self.tag.group, reason),

@@ -24,10 +24,12 @@ impl Running {
         context: &mut Context,
     ) -> Result<(), Failure> {
         match frame {
-            GroupFrame::Invite { member } if tag == self.tag && member > self.own => {
+            GroupFrame::Invite { member, .. } if tag == self.tag && member > self.own => {
                 self.claim(sender.endpoint, member, context)?;
             }
-            GroupFrame::Invite { member } => self.on_invite(sender.endpoint, tag, member, context),
+            GroupFrame::Invite { member, .. } => {
+                self.on_invite(sender.endpoint, tag, member, context);
+            }
             _ if tag != self.tag => {}
             GroupFrame::Forward { term, part } => {
                 self.on_forward(sender.endpoint, term, part, context);
