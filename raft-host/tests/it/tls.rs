@@ -86,7 +86,7 @@ fn announced_with(
 ) -> (String, bool) {
     let mut cluster = cluster();
     cluster.members = vec![1];
-    let mut options = cluster.options(1);
+    let mut options = cluster.founder_options(1);
     options.tls = Some(Authority::new(&cluster.folder).sign(1, certified));
     let port = cluster.addresses[&1].replace("localhost", "");
     options.listen = Some(listen.replace(":PORT", &port));
