@@ -302,3 +302,20 @@ fn a_later_group_on_an_added_host_needs_an_order_or_the_option() {
         write_in_later_group(&mut engines, 2).unwrap();
     }
 }
+
+#[test]
+fn an_emptied_founder_of_a_later_group_still_needs_an_order_for_an_earlier_one() {
+    let mut engines = waiting(2, 1);
+    found(&mut engines, 1).unwrap();
+    engines.write(2, "a");
+    empty(&mut engines, &[1]);
+    engines.start(1);
+    [1, 2].into_iter().for_each(|host| open_later_group(&mut engines, host, &[1, 2]));
+    write_in_later_group(&mut engines, 1).unwrap();
+
+    engines.stop(1);
+    empty(&mut engines, &[2]);
+    [1, 2].into_iter().for_each(|host| engines.start(host));
+    engines.run(LONG);
+    assert_eq!([1, 2].map(|host| engines.status(host).member), [0, 0]);
+}

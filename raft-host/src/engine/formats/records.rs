@@ -36,6 +36,7 @@ const TOMBSTONES: u64 = 3;
 /// former members).
 const IS_NEW: u64 = 4;
 const OBJECTION: u64 = 5;
+const NEEDS_ORDER: u64 = 27;
 pub(super) const SKIPPED: u64 = 6;
 pub(super) const FAILED: u64 = 7;
 const CLAIMS: u64 = 24;
@@ -309,6 +310,9 @@ pub(crate) struct GroupRecords {
     /// be added to the group again. The `write` method does not store this flag.
     pub(crate) is_given_up: bool,
     pub(crate) objection: Option<StoredObjection>,
+    /// Whether this host founds the group only on an operator's order: see `membership::orders`.
+    /// [`Self::write`] does not store this flag.
+    pub(crate) needs_order: bool,
 }
 
 impl GroupRecords {
@@ -329,6 +333,7 @@ impl GroupRecords {
                         std::iter::from_fn(|| MemberIdentity::take(&mut from)).collect();
                 }
                 IS_NEW => is_new = true,
+                NEEDS_ORDER => records.needs_order = true,
                 IS_RESTORING => records.is_restoring = true,
                 IS_GIVEN_UP => records.is_given_up = true,
                 OBJECTION => {
@@ -372,6 +377,10 @@ impl GroupRecords {
             (IS_NEW, is_new),
             (OBJECTION, &objection),
         ])
+    }
+
+    pub(crate) fn write_needs_order(&self, storage: &GroupStorage) -> Result<(), Error> {
+        storage.write_records(&[(NEEDS_ORDER, if self.needs_order { &[1] } else { &[] })])
     }
 
     pub(crate) fn write_restoring(storage: &GroupStorage, is_restoring: bool) -> Result<(), Error> {

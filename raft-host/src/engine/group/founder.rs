@@ -54,6 +54,10 @@ const fn delay_reason(missing: &[u64]) -> &'static str {
     }
 }
 
+fn lacks_order(pending_member: &PendingMember, context: &Context) -> bool {
+    pending_member.records.needs_order && !context.orders.is_any_in_force(context.now())
+}
+
 /// Whether `sender` uses the same data folder as the currently connected peer with that host id.
 /// This check is needed while a group is being created. A sender may have the host id of an initial
 /// member but another data folder, and it then belongs to another cluster.
@@ -77,6 +81,10 @@ impl Founder {
         let founding = Founding::new(context.endpoint(), hosts, &records.founders);
         records.founders = founding.founders().clone();
         records.claim_as_founder(context.endpoint());
+        let needs_order = context.orders.are_needed(records.needs_order);
+        if std::mem::replace(&mut records.needs_order, needs_order) != needs_order {
+            records.write_needs_order(&pending_member.storage)?;
+        }
         records.objection.take_if(|objection| objection.members_hash != members_hash);
         records.write(&pending_member.storage)?;
         Ok(Self {
@@ -122,7 +130,7 @@ impl Founder {
 
     /// Whether this host needs an order that it does not have, and would accept one.
     pub(super) fn awaits_order(&self, pending_member: &PendingMember, context: &Context) -> bool {
-        !context.orders.allow_founding(context.now()) && self.objection(pending_member).is_none()
+        lacks_order(pending_member, context) && self.objection(pending_member).is_none()
     }
 
     /// The answer to an order that reaches its deadline.
@@ -217,7 +225,7 @@ impl Founder {
     /// needs one. All founders have confirmed the creation. Other hosts have had enough time to
     /// report that the group already exists.
     fn complete(&mut self, pending_member: &PendingMember, context: &Context) -> Option<Admission> {
-        if !context.orders.allow_founding(context.now()) {
+        if lacks_order(pending_member, context) {
             return None;
         }
         let member_identity = self

@@ -298,7 +298,7 @@ impl PendingMember {
         let records = &mut self.records;
         records.vacate();
         records.member_identity = Some(member_identity);
-        context.orders.are_needed &= founders.0.is_empty();
+        context.orders.is_founder |= !founders.0.is_empty();
         records.founders = founders;
         records.objection = None;
         records.write(&self.storage)?;

@@ -204,9 +204,7 @@ impl Engine {
         let mut peers =
             Peers::new(local, directory, Known::new(stored.others), options.election_timeout);
         peers.is_joining = peers.local.groups.is_empty() && !options.founds(&options.members);
-        let needs_order = options.first_start == FirstStart::Auto
-            && !options.is_on_loopback(address)
-            && !stored.is_founder;
+        let is_waived = options.first_start != FirstStart::Auto || options.is_on_loopback(address);
         let address = Some(address.to_owned()).filter(|address| !address.is_empty());
         let context = Context {
             settings: Settings {
@@ -219,7 +217,7 @@ impl Engine {
             replay: None,
             disk,
             peers,
-            orders: Orders::new(needs_order),
+            orders: Orders::new(is_waived, stored.is_founder),
             snapshots: Default::default(),
             saves: Default::default(),
             restores: Default::default(),

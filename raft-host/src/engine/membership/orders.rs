@@ -12,20 +12,28 @@ use crate::types::error::Answer;
 
 #[derive(Debug)]
 pub(crate) struct Orders {
-    /// Whether this host founds groups only on an order. Its options can lift that. So does a
-    /// folder that is a founder of one of its groups, because it has evidently not been emptied.
-    pub(crate) are_needed: bool,
+    /// Whether the host's options let it found groups without an order.
+    are_waived: bool,
+    /// Whether the folder is a founder of one of its groups.
+    pub(crate) is_founder: bool,
     /// The pending orders, with their deadlines.
     pending: Vec<(Caller, Duration)>,
 }
 
 impl Orders {
-    pub(crate) const fn new(are_needed: bool) -> Self {
-        Self { are_needed, pending: Vec::new() }
+    pub(crate) const fn new(are_waived: bool, is_founder: bool) -> Self {
+        Self { are_waived, is_founder, pending: Vec::new() }
     }
 
-    pub(crate) fn allow_founding(&self, now: Duration) -> bool {
-        !self.are_needed || self.pending.iter().any(|(_, deadline)| now < *deadline)
+    /// Whether a group that is opened now needs an order. A founder's folder needs none for later
+    /// groups. But a group that `has_needed` one keeps needing it: an emptied folder can become a
+    /// founder of a later group, and still lacks the earlier ones.
+    pub(crate) const fn are_needed(&self, has_needed: bool) -> bool {
+        !self.are_waived && (has_needed || !self.is_founder)
+    }
+
+    pub(crate) fn is_any_in_force(&self, now: Duration) -> bool {
+        self.pending.iter().any(|(_, deadline)| now < *deadline)
     }
 
     pub(crate) fn add(&mut self, caller: Caller, deadline: Duration) {
