@@ -182,8 +182,8 @@ impl Emptied {
     }
 
     /// With `Found`, founders that have all lost their folders found a second, empty group, unless
-    /// another member connects in time. An undetected copy from before the founding is a lost folder
-    /// too.
+    /// another member connects in time. An undetected copy from before the founding is a lost
+    /// folder too.
     pub(crate) fn may_found_again(&self, old: Option<&OldCopy>) -> bool {
         let blank = old.filter(|old| old.copy.status.member == 0 && !old.must_be_detected());
         let is_lost =

@@ -9,6 +9,8 @@
 
 /// Behaviour that the guide (`docs/src`) allows.
 pub(crate) mod allowed {
+    use std::collections::BTreeSet;
+
     use raftcore_host::{Error, ErrorKind, Metrics, Status};
     use raftcore_log::{Disk, SimDisk};
 
@@ -295,6 +297,14 @@ pub(crate) mod allowed {
     /// > copy.
     pub(crate) const fn cannot_know_its_loss(state: &HostState) -> bool {
         state.folder.copy.is_some()
+    }
+
+    /// A founder's folder that has `missed` the founding of a later group takes that group for new.
+    ///
+    /// > host-limits.md: A founder's folder that was absent when a later group was founded can
+    /// > found it again
+    pub(crate) fn may_found_missed_group(missed: &BTreeSet<u64>, group: u64) -> bool {
+        missed.contains(&group)
     }
 
     // ---- Stops

@@ -20,6 +20,7 @@
 //! | `stubs` | checks of the snapshots and stops of hosts with `snapshots_on_demand` |
 //! | `large_states` | a separate run with that option, queued transfers and limited disks |
 //! | `crowd` | a separate run with many groups, whose snapshots wait in queues |
+//! | `founding` | a separate run with orders to found groups, emptied founders and lost frames |
 //! | `harm`, `latency` | a separate run in which nobody is unwell, and nothing may go wrong |
 //! | `drain` | a separate run with a state that grows and shrinks on limited disks |
 //! | `promises` | a separate run that compares all replies with the disk, and cuts the power |
@@ -39,7 +40,7 @@
 //! | `HOST_SIM_OPERATOR=all,-clock` | Like `all`, but never enables the feature `clock`. |
 //! | `HOST_SIM_OPERATOR=wipe,remove` | Each seed enables exactly these; `none` enables none. |
 //! | `HOST_SIM_OPERATOR=harm` | Runs only the module `harm`; likewise `drain` and `promises`. |
-//! | `HOST_SIM_OPERATOR=large-states` | Runs only the module `large_states`. |
+//! | `HOST_SIM_OPERATOR=large-states` | Runs only the module `large_states`; likewise `founding`. |
 //! | `HOST_SIM_KEEP_GOING=1` | Continues after a failed seed, and prints a summary by kind. |
 //! | `HOST_SIM_IGNORE=progress,time` | Skips the checks of these kinds, where a run can continue. |
 //! | `HOST_SIM_STRICT=long-queue` | Does not forgive these known faults: see `exemptions`. |
@@ -69,6 +70,7 @@ mod exemptions;
 mod failover;
 mod failure;
 mod faults;
+mod founding;
 mod harm;
 mod health;
 mod history;
@@ -95,6 +97,7 @@ use std::time::{Duration, Instant};
 use crowd::Crowd;
 use drain::Drain;
 use failure::Failure;
+use founding::Founding;
 use harm::Harm;
 use large_states::LargeStates;
 use plan::{Feature, Plan};
@@ -113,52 +116,65 @@ fn selection() -> String {
     std::env::var("HOST_SIM_OPERATOR").unwrap_or_else(|_| "all".to_owned())
 }
 
+/// The features that only add a separate run, and the selections that run nothing else.
+const SEPARATE_RUNS: [(Feature, &str); 5] = [
+    (Feature::Harm, "harm"),
+    (Feature::Drain, "drain"),
+    (Feature::Promises, "promises"),
+    (Feature::LargeStates, "large-states"),
+    (Feature::Founding, "founding"),
+];
+
+/// Executes one of the `SEPARATE_RUNS`. Returns the number of events, and the run's failure.
+fn run_apart(feature: Feature, seed: u64, trace_level: u64) -> (u64, Result<(), Failure>) {
+    let locate = |result: Result<(), Failure>, now, run: &str| {
+        let at = simulator::seconds(now);
+        result.map_err(|it| Failure { text: format!("{} (at {at}; {run})", it.text), ..it })
+    };
+    match feature {
+        Feature::Harm => {
+            let mut harm = Harm::new(seed, trace_level);
+            let result = failure::catch(|| harm.run());
+            (harm.events, locate(result, harm.world.now, &harm.describe()))
+        }
+        Feature::Drain => {
+            let mut drain = Drain::new(seed, trace_level);
+            let result = failure::catch(|| drain.run());
+            (drain.events, result)
+        }
+        Feature::Promises => {
+            let mut promises = Promises::new(seed, trace_level);
+            let result = failure::catch(|| promises.run());
+            (promises.events, result)
+        }
+        Feature::LargeStates => {
+            let mut large = LargeStates::new(seed, trace_level);
+            let result = failure::catch(|| large.run());
+            (large.events, locate(result, large.world.now, "large-states"))
+        }
+        Feature::Founding => {
+            let mut founding = Founding::new(seed, trace_level);
+            let result = failure::catch(|| founding.run());
+            (founding.events, locate(result, founding.world.now, "founding"))
+        }
+        _ => unreachable!("{feature:?} has no separate run"),
+    }
+}
+
 /// Runs the simulation with one seed. Returns the number of events, and either a hash of the run or
 /// the run's failure.
 fn run(seed: u64, selection: &str) -> (u64, Result<u64, Failure>) {
     let mut plan = Plan::new(seed, selection);
     let trace_level = number("HOST_SIM_TRACE").unwrap_or(0);
     let (mut other_events, mut crowd_hash) = (0, 0);
-    if plan.has(Feature::Harm) {
-        plan.features.retain(|feature| *feature != Feature::Harm);
-        let mut harm = Harm::new(seed, trace_level);
-        let result = failure::catch(|| harm.run()).map_err(|failure| {
-            let at = simulator::seconds(harm.world.now);
-            Failure { text: format!("{} (at {at}; {})", failure.text, harm.describe()), ..failure }
-        });
-        other_events = harm.events;
-        if result.is_err() || selection == "harm" {
-            return (other_events, result.map(|()| 0));
-        }
-    }
-    if plan.has(Feature::Drain) {
-        plan.features.retain(|feature| *feature != Feature::Drain);
-        let mut drain = Drain::new(seed, trace_level);
-        let result = failure::catch(|| drain.run());
-        other_events += drain.events;
-        if result.is_err() || selection == "drain" {
-            return (other_events, result.map(|()| 0));
-        }
-    }
-    if plan.has(Feature::Promises) {
-        plan.features.retain(|feature| *feature != Feature::Promises);
-        let mut promises = Promises::new(seed, trace_level);
-        let result = failure::catch(|| promises.run());
-        other_events += promises.events;
-        if result.is_err() || selection == "promises" {
-            return (other_events, result.map(|()| 0));
-        }
-    }
-    if plan.has(Feature::LargeStates) {
-        plan.features.retain(|feature| *feature != Feature::LargeStates);
-        let mut large = LargeStates::new(seed, trace_level);
-        let result = failure::catch(|| large.run()).map_err(|failure| {
-            let at = simulator::seconds(large.world.now);
-            Failure { text: format!("{} (at {at}; large-states)", failure.text), ..failure }
-        });
-        other_events += large.events;
-        if result.is_err() || selection == "large-states" {
-            return (other_events, result.map(|()| 0));
+    for (feature, name) in SEPARATE_RUNS {
+        if plan.has(feature) {
+            plan.features.retain(|other| *other != feature);
+            let (events, result) = run_apart(feature, seed, trace_level);
+            other_events += events;
+            if result.is_err() || selection == name {
+                return (other_events, result.map(|()| 0));
+            }
         }
     }
     if plan.has(Feature::DiskTails) {
@@ -262,6 +278,16 @@ fn stubs_follow_their_rules() {
             if let (_, Err(failure)) = run(seed, selection) {
                 panic!("HOST_SIM_OPERATOR={selection}: {}", describe(seed, &failure));
             }
+        }
+    }
+}
+
+/// These runs are short, and a rare order of events matters, so they get more seeds.
+#[test]
+fn no_group_is_founded_again_without_an_order() {
+    for seed in 1..=if cfg!(debug_assertions) { 3 } else { 120 } {
+        if let (_, Err(failure)) = run(seed, "founding") {
+            panic!("HOST_SIM_OPERATOR=founding: {}", describe(seed, &failure));
         }
     }
 }

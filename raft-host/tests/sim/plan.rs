@@ -153,6 +153,9 @@ features! {
     /// Cloud disks stall now and then, and the power may fail meanwhile. A separate run with such
     /// disks comes first: see the module `tails`.
     DiskTails = ("disk-tails", 30),
+    /// A separate run in which any founders lose their folders comes first: see the module
+    /// `founding`.
+    Founding = ("founding", 50),
 }
 
 /// The features from this position on are drawn from a generator of their own. Add a new feature at

@@ -302,6 +302,7 @@ impl Simulator {
             | Feature::Drain
             | Feature::Promises
             | Feature::LargeStates
+            | Feature::Founding
             | Feature::SlowLinks
             | Feature::BigSnapshots
             | Feature::ClusterNames
