@@ -189,15 +189,19 @@ impl Simulator {
     /// switches the borrower off, and starts `host` again. The second cluster's other hosts keep
     /// dialing the address.
     pub(super) fn return_address(&mut self, host: usize) {
+        let is_refused = allowed::is_mistaken_for_member(self, FOREIGN_HOSTS.start);
         for group in 0..GROUPS {
             let answers = self.histories.of(FOREIGN_HOSTS.start, group).answers;
-            let is_refused = allowed::is_mistaken_for_member(self, FOREIGN_HOSTS.start);
             check!(
                 answers > 20 || is_refused,
                 "second-cluster",
                 "group {} of the second cluster has answered only {answers} calls",
                 group + 1
             );
+        }
+        if is_refused {
+            // The other founders still wait, and will now find another folder at that address.
+            self.hosts[FOREIGN_HOSTS].iter_mut().for_each(|it| it.folder.may_refuse.fill(true));
         }
         self.switch_off(FOREIGN_HOSTS.start);
         self.operator.displaced = None;
