@@ -177,6 +177,29 @@ fn a_report_of_another_cluster_is_refused_with_the_advice_to_choose_groups() {
 }
 
 #[test]
+fn a_group_whose_majority_runs_is_recovered_only_if_it_is_named() {
+    let mut site = Site::started(1);
+    (2..=3).for_each(|host| site.join(host));
+    site.stop(1);
+    let before = site.files("1");
+    let refused = site.expect(1, "recover continue 1 --yes");
+    refused.says("a majority of the voters of group 1 is running");
+    refused.says("Include --group 1 only if");
+    assert!(site.files("1") == before);
+    site.expect(0, "recover continue 1 --group 1 --yes").says("only member of group 1");
+}
+
+#[test]
+fn a_running_minority_and_running_learners_only_cause_a_warning_in_a_recovery() {
+    let mut site = Site::started(1);
+    site.join(2);
+    site.start(3);
+    site.until(&format!("members add 1 3 {} --learner --wait", site.address(3)));
+    site.stop(1);
+    site.expect(0, "recover continue 1 --yes").says("host 2 accepts connections");
+}
+
+#[test]
 fn status_shows_an_interrupted_recovery() {
     let mut site = Site::started(1);
     (2..=4).for_each(|host| site.join(host));

@@ -115,10 +115,24 @@ class Advice(Ledger):
     def test_a_recovery_of_all_groups_names_the_running_hosts(self) -> None:
         self.lose_the_quorum_of_group_1()
         self.cluster.stop(1)
-        warning = self.follow("raftcore recover continue FOLDER", 1, code=NOT_CONFIRMED)
+        warning = self.follow("raftcore recover continue FOLDER", 1, code=REFUSED)
         self.assertEqual(re.findall(r"host (\d) accepts connections", warning), ["4", "5"])
         [recover] = commands(warning, "recover continue")
         self.assertIn("only member of group 1.", self.follow(recover, 1))
+
+    def test_a_quorum_is_recovered_while_its_empty_replacements_run(self) -> None:
+        self.lose_the_quorum_of_group_1()
+        self.open(2, 3, first_start="join")
+        self.cluster.stop(1)
+        refusal = self.follow("raftcore recover continue FOLDER", 1, code=REFUSED)
+        self.assertIn("Name the groups to recover with --group", refusal)
+        steps = self.follow("raftcore recover continue FOLDER --group 1", 1)
+        self.open(1)
+        for command in commands(steps, "members add"):
+            self.follow(command, 1)
+        [add] = self.advice(1, "members add")
+        self.follow(add, 1)
+        self.assert_as_before()
 
     def restore(self, backups: Path) -> None:
         members = [f"--member={it}" for it in self.members()]

@@ -1,11 +1,12 @@
-//! Warns about hosts that a recovery would count as lost, although they seem to be running.
+//! Finds the hosts that a recovery would count as lost, although they seem to be running.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
-use raftcore_host::{RecoveryAction, RecoveryPlan};
+use raftcore_host::{RecoveryAction, RecoveryPlan, RecoveryStep, Rejoining};
 
+use crate::failure::{Failure, Result};
 use crate::output::named;
 use crate::shell;
 
@@ -16,15 +17,42 @@ fn accepts_connections(address: &str) -> bool {
     resolved.any(|it| TcpStream::connect_timeout(&it, CONNECT_TIMEOUT).is_ok())
 }
 
-/// Names each such host. `command` is the recovery's command line without `--group`.
-pub(super) fn warnings(plan: &RecoveryPlan, command: &str) -> Vec<String> {
+/// Returns those hosts, once for each of their groups. Each address is tried only once.
+pub(super) fn running(plan: &RecoveryPlan) -> Vec<&Rejoining> {
+    let mut tried = BTreeMap::new();
+    let mut is_running =
+        |address| *tried.entry(address).or_insert_with(|| accepts_connections(address));
+    let given_up = plan.rejoining.iter().filter(|it| it.is_given_up);
+    given_up.filter(|it| it.address.as_deref().is_some_and(&mut is_running)).collect()
+}
+
+/// Fails if the `running` hosts are a majority of a group's voters. They may be empty replacements,
+/// but only the operator can know that.
+pub(super) fn check_no_majority(plan: &RecoveryPlan, running: &[&Rejoining]) -> Result<()> {
+    let has_majority = |step: &&RecoveryStep| {
+        running.iter().filter(|it| it.group == step.group && it.is_voter).count() > step.voters / 2
+    };
+    let groups: Vec<u64> = plan.steps.iter().filter(has_majority).map(|it| it.group).collect();
+    if groups.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::failed(format!(
+        "nothing was changed: a majority of the voters of {} is running. Name the groups to \
+         recover with --group. Include{} only if the running hosts have lost their data, as \
+         replacements on empty folders have",
+        named("group", &groups),
+        shell::groups(&groups)
+    )))
+}
+
+/// Names each `running` host. `command` is the recovery's command line without `--group`.
+pub(super) fn warnings(plan: &RecoveryPlan, running: &[&Rejoining], command: &str) -> Vec<String> {
     let mut hosts: BTreeMap<_, Vec<u64>> = BTreeMap::new();
-    for lost in plan.rejoining.iter().filter(|it| it.is_given_up) {
+    for lost in running {
         if let Some(address) = &lost.address {
             hosts.entry((lost.host, address)).or_default().push(lost.group);
         }
     }
-    hosts.retain(|(_, address), _| accepts_connections(address));
     let warning = |((host, address), groups): (&(u64, &String), &Vec<u64>)| {
         format!(
             "Warning: host {host} accepts connections at {address}. If it still has its data, this \

@@ -17,7 +17,7 @@ use crate::output::{Output, cell, named, table};
 use crate::shell;
 use crate::stopped::Stopped;
 use crate::target::Target;
-use crate::terminal::{Progress, confirm};
+use crate::terminal::{Progress, confirm, tell};
 
 /// A report says nothing about databases, nor about the option.
 const LOST_DATABASE: &str = "The recovery cannot see databases. With `snapshots_on_demand`, a host \
@@ -56,9 +56,14 @@ pub(crate) fn carry_out(arguments: &Arguments<'_>) -> Result<Output> {
     let hosts = reporting_hosts(&reports)?;
     let files: String = paths.iter().map(|path| format!(" {}", shell::path(path))).collect();
     if plan.has_changes {
-        let mut lines = warning(&plan, &stopped.path, &hosts);
         let command = format!("raftcore recover continue {}{files}", shell::path(&stopped.path));
-        lines.extend(given_up::warnings(&plan, &command));
+        let running = given_up::running(&plan);
+        let warnings = given_up::warnings(&plan, &running, &command);
+        if chosen.is_empty() {
+            given_up::check_no_majority(&plan, &running)
+                .inspect_err(|_| warnings.iter().for_each(|line| tell(line)))?;
+        }
+        let lines = [warning(&plan, &stopped.path, &hosts), warnings].concat();
         if let Err(failure) = confirm(arguments, &lines) {
             return Ok(output(&plan, &stopped.path).failing(Some(failure)));
         }

@@ -85,6 +85,8 @@ pub struct Rejoining {
     pub address: Option<String>,
     /// Whether the host was added as a permanent learner.
     pub is_learner: bool,
+    /// Whether the host is one of the voters that [`RecoveryStep::voters`] counts.
+    pub is_voter: bool,
     /// Whether the group continues without the host's data, of which there is no report.
     pub is_given_up: bool,
 }
@@ -280,13 +282,15 @@ fn rejoining(
     hosts.retain(|host| Some(*host) != own.host.or(listed));
     hosts.sort_unstable();
     hosts.dedup();
+    let voters = &surveys[decision.newest].groups[&group].voters;
     let of_host = |host: u64| {
         let member = members.iter().rfind(|member| member.host.0 == host);
         let address = member.and_then(|member| member.address.clone());
         let is_learner = member.is_some_and(|it| it.never_votes);
         let is_given_up = decision.outcome == Outcome::Recovered
             && surveys.iter().all(|survey| survey.host != Some(host));
-        Rejoining { group, host, address, is_learner, is_given_up }
+        let is_voter = members.iter().any(|it| it.host.0 == host && voters.contains(&it.id.0));
+        Rejoining { group, host, address, is_learner, is_voter, is_given_up }
     };
     hosts.into_iter().map(of_host).collect()
 }
