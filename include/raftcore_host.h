@@ -1286,6 +1286,9 @@ typedef struct raftcore_restored {
 /// start the other hosts on empty data folders: they join automatically. A state machine with its
 /// own durable storage starts with an empty database on every host.
 ///
+/// The group serves no commands and no linearizable reads until a majority of members has accepted
+/// its invitation. Give up a host that will not start with raftcore_group_remove_member.
+///
 /// If the process crashes during the restore, repeat the call. The repeated call succeeds even if
 /// the first call had completed, provided that the group has not run since. When restoring several
 /// groups, start the host only after all of them are restored.
@@ -1643,7 +1646,8 @@ typedef struct raftcore_group_state {
     uint64_t commands;
     /// The group's members.
     raftcore_members members;
-    /// Before the group's first start: the hosts that have not responded yet.
+    /// Before the group's first start: the hosts that have not responded yet. In a restored group
+    /// that lacks a majority: the hosts that have not joined.
     raftcore_ids waits_for;
     /// The reason why the group has stopped on this host; NULL if it has not stopped.
     const char *stopped;

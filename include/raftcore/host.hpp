@@ -263,7 +263,8 @@ recover_survivor(const std::string &folder, const std::vector<std::string> &repo
 
 /// Initialises a data folder from a backup, as the first member of a new cluster. The backup is
 /// read from the binary stream `from` until its end. Call this only on the host with the lowest id
-/// in `members`; see raftcore_host_restore_backup.
+/// in `members`. The group serves no commands and no linearizable reads until a majority of
+/// `members` has accepted its invitation; see raftcore_host_restore_backup.
 inline result<raftcore_restored> restore_backup(std::istream &from, const std::string &folder,
                                                 uint64_t id,
                                                 const std::map<uint64_t, std::string> &members)

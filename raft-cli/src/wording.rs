@@ -7,7 +7,7 @@
 
 /// How the messages that recommend a call begin, without the words that hold an id or an address.
 /// raft-host/src/engine and raft-host/src/api/members.rs write them.
-const BEGINNINGS: [&str; 17] = [
+const BEGINNINGS: [&str; 18] = [
     "no leader",
     "host does not vote yet: ",
     "host had another folder in this group",
@@ -24,6 +24,7 @@ const BEGINNINGS: [&str; 17] = [
     "the group has started without host ",
     "the leader did not respond",
     "the machine at is not the member",
+    "the restored group waits for",
     "this is not host ",
 ];
 
@@ -58,6 +59,7 @@ pub(crate) fn for_tool(message: &str) -> String {
     message
         .replace("call add_member", "run add_member")
         .replace("add_member", "`raftcore members add`")
+        .replace("remove_member", "`raftcore members remove`")
         .replace("add_learner", "`raftcore members add --learner`")
         .replace("call recover_lost_quorum", "run `raftcore recover`")
 }

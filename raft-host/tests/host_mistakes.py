@@ -250,7 +250,7 @@ MISTAKES = [
     ("a local read runs before its minimum index is applied", "service", "commands/reads/mod.rs",
      "it.key().0 <= commands", "it.key().0 <= commands + 1"),
     ("a failed leader-only task restarts in the same term", "leader_tasks::the_only_voter",
-     "group/running/hand_over.rs", "if has_resigned { 0 }", "if has_resigned && false { 0 }"),
+     "group/running/hand_over.rs", "if has_resigned ||", "if has_resigned && false ||"),
     ("leadership rotates without backoff when a leader-only task fails on every member",
      "leader_tasks::failing_leader_task_rotates", "group/running/hand_over.rs",
      "Backoff::new(count + 1, FORGET_FAILURE", "Backoff::new(0, FORGET_FAILURE"),

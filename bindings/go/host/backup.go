@@ -59,6 +59,9 @@ type Restored struct {
 // other hosts on empty data folders: they join automatically. A [Durable] state machine starts with
 // an empty database on every host.
 //
+// The group serves no commands and no linearizable reads until a majority of members has accepted
+// its invitation. Give up a host that will not start with [Group.RemoveMember].
+//
 // If the process crashes during RestoreBackup, call it again. That is safe even if the first call
 // had completed: the second call succeeds as long as the group has not run in between. When
 // restoring several groups, start the host only after all of them are restored.

@@ -42,7 +42,8 @@ type Status struct {
 	Commands uint64
 	Members  []Member
 	// WaitsFor lists the hosts that have not responded yet, while the group is waiting to start
-	// for the first time.
+	// for the first time. In a restored group that lacks a majority, it lists the hosts that have
+	// not joined.
 	WaitsFor []uint64
 	// Stopped is the reason why this host's member of the group has stopped. It is empty if the
 	// member has not stopped.

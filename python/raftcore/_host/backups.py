@@ -128,6 +128,9 @@ def restore_backup(
     that host opens `folder`. The other hosts start with empty data folders, and join automatically.
     The restored group has a new identity, so it never mixes with the old group.
 
+    The group serves no commands and no linearizable reads until a majority of `members` has
+    accepted its invitation. Give up a host that will not start with `Group.remove_member`.
+
     If the process crashes during `restore_backup`, call it again. The second call succeeds even if
     the first one completed, provided that the group has not run yet. When restoring several groups,
     open the host only after the last one is restored.

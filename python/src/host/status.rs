@@ -69,6 +69,7 @@ value! {
         /// The members, sorted by member number.
         members: Many<MemberStatus>,
         /// The hosts whose response a new group is still waiting for before it first starts.
+        /// For a restored group that lacks a majority, the hosts that have not joined.
         waits_for: Many<u64>,
         /// The reason why this host has stopped running the group, or None if it has not stopped.
         stopped: Option<String>,

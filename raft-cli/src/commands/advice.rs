@@ -64,7 +64,7 @@ pub(super) fn about_members(host: &HostStatus, folder: &Path) -> Vec<String> {
     for group in &host.groups {
         let lost = group.members.iter().filter(|member| member.is_lost);
         let lost = lost.map(|member| about_lost(member, group, folder));
-        for advice in lost.chain(without_quorum(group, host)) {
+        for advice in lost.chain(without_quorum(group, host)).chain(after_restore(group, folder)) {
             all.entry(advice).or_default().push(group.group);
         }
     }
@@ -86,6 +86,20 @@ fn about_lost(member: &MemberStatus, group: &Status, folder: &Path) -> String {
     };
     let add = shell::add(folder, (host, &member.address), member.never_votes, GROUPS);
     format!("host {host} has lost its disk: run `{add}`{place}.")
+}
+
+/// Of the groups that wait for hosts, only a restored one has a member here already.
+fn after_restore(group: &Status, folder: &Path) -> Option<String> {
+    (group.member != 0 && !group.waits_for.is_empty()).then(|| {
+        let folder = shell::path(folder);
+        format!(
+            "restored, and serves nothing until a majority of its hosts has joined. Stop the old \
+             cluster, and start {} without the old data. Correct an address with `raftcore \
+             members add {folder} HOST ADDRESS{GROUPS}`, or give a host up with `raftcore members \
+             remove {folder} HOST{GROUPS}`.",
+            named("host", &group.waits_for)
+        )
+    })
 }
 
 fn without_quorum(group: &Status, host: &HostStatus) -> Option<String> {

@@ -86,7 +86,10 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
         .line(
             "Restore these groups on no other host. The other hosts join by themselves, on \
              folders that do not have these groups.",
-        ))
+        )
+        .lines((members.len() > 1).then(|| {
+            "The groups serve nothing until a majority of the hosts has joined.".to_owned()
+        })))
 }
 
 /// Fails if the groups had different members, and lists those. A group that its restored host does

@@ -5,7 +5,7 @@ use std::io::Read;
 use std::os::unix::fs::{MetadataExt, chown};
 use std::process::{Command, Stdio};
 
-use crate::support::Site;
+use crate::support::{Site, silent_port};
 
 pub(crate) const NEW: &str = "--id 1 --member 1=127.0.0.1:0";
 
@@ -115,4 +115,29 @@ fn a_stopped_folder_with_more_log_files_than_descriptors_is_checked_and_backed_u
         assert!(output.status.success(), "{output:?}");
     }
     assert!(site.folder.join("one").exists());
+}
+
+#[test]
+fn status_of_a_restored_host_without_a_majority_gives_the_commands_that_end_its_wait() {
+    let mut site = Site::started(1);
+    site.write(1, 1, "a");
+    site.until("backup 1 --to backup");
+    site.stop(1);
+    let [(_two, two), (_three, three)] = [silent_port(), silent_port()];
+    let restore = format!("restore new --from backup {NEW} --member 2={two} --member 3={three}");
+    site.expect(0, &format!("{restore} --yes")).says("serve nothing until a majority");
+    site.start_with("new", &site.options(1));
+    let status = site.until_it("status new", |ran| ran.text().contains("Warning about group 1"));
+    status.says("remove them with `raftcore members remove`");
+    status.says("`raftcore members remove new HOST --group 1`");
+    status.says("`raftcore members add new HOST ADDRESS --group 1`");
+    site.expect(1, "ready new").says("waits for hosts 2");
+    site.expect(0, "alive new");
+
+    site.expect(0, "members remove new 3 --group 1 --yes");
+    site.expect(1, "ready new").says("waits for host 2");
+    site.start(2);
+    site.expect(0, &format!("members add new 2 {} --group 1", site.address(2)));
+    site.until("ready new --wait");
+    assert_eq!(site.read(2, 1), "a");
 }

@@ -120,6 +120,9 @@ sized!(raftcore_restored);
 /// start the other hosts on empty data folders: they join automatically. A state machine with its
 /// own durable storage starts with an empty database on every host.
 ///
+/// The group serves no commands and no linearizable reads until a majority of members has accepted
+/// its invitation. Give up a host that will not start with raftcore_group_remove_member.
+///
 /// If the process crashes during the restore, repeat the call. The repeated call succeeds even if
 /// the first call had completed, provided that the group has not run since. When restoring several
 /// groups, start the host only after all of them are restored.

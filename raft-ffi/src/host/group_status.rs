@@ -111,7 +111,8 @@ pub struct raftcore_group_state {
     pub commands: u64,
     /// The group's members.
     pub members: raftcore_members,
-    /// Before the group's first start: the hosts that have not responded yet.
+    /// Before the group's first start: the hosts that have not responded yet. In a restored group
+    /// that lacks a majority: the hosts that have not joined.
     pub waits_for: raftcore_ids,
     /// The reason why the group has stopped on this host; NULL if it has not stopped.
     pub stopped: *const c_char,

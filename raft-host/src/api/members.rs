@@ -99,10 +99,13 @@ impl Group {
     fn catch_up(&self, callback: Callback<Self>) {
         let group = self.clone();
         let began = self.link.now();
-        self.barrier_with(Box::new(move |answer| {
-            let left = group.timeout.saturating_sub(group.link.now() - began);
-            callback(answer.map(|_| group.with_timeout(left)));
-        }));
+        self.start(
+            Ask::CatchUpWithMembers,
+            Box::new(move |answer: Answer| {
+                let left = group.timeout.saturating_sub(group.link.now() - began);
+                callback(answer.map(|_| group.with_timeout(left)));
+            }),
+        );
     }
 
     fn parse_address<'a>(&self, host: u64, text: &'a str) -> Result<Address<'a>, Error> {

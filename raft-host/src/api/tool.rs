@@ -96,7 +96,7 @@ fn start(call: &Call, group: &Group, socket: &Arc<Socket>, done: Callback) {
         Call::AddMember(host, address) => group.add_member_with(*host, address, number(done)),
         Call::AddLearner(host, address) => group.add_learner_with(*host, address, number(done)),
         Call::WaitUntilAt(host, address) => {
-            group.wait_until_at(*host, address.trim(), Awaited::Role, nothing(done));
+            group.wait_until_at(*host, address.trim(), Awaited::RoleOnly, nothing(done));
         }
         Call::RemoveMember(host) => group.remove_member_with(*host, nothing(done)),
         Call::ReplaceMember(old, new, address) => {

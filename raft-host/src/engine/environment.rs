@@ -142,6 +142,8 @@ pub enum Ask {
         reader: Reader,
         min_index: Option<u64>,
     },
+    /// Waits until the member table has every change that was acknowledged before the call.
+    CatchUpWithMembers,
     WaitForNewer(u64),
     WatchLeadership(u64),
     /// Give up leadership in this term. The application's leader-only task has ended, because it
@@ -195,7 +197,8 @@ impl Ask {
     }
 }
 
-/// What `Ask::WaitUntilAt` waits for.
+/// What `Ask::WaitUntilAt` waits for. While a restored group waits for its hosts, none of them gets
+/// its role. It is then enough that the host has accepted, so that a replacement can go on.
 #[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Awaited {
@@ -205,6 +208,8 @@ pub enum Awaited {
     RoleDespiteRefusals,
     /// Like `Role`, but a learner must have the state too. A voter always has it.
     RoleAndState,
+    /// Like `Role`, but an acceptance is never enough.
+    RoleOnly,
 }
 
 impl std::fmt::Debug for Request {

@@ -29,7 +29,7 @@ pub struct Status {
     /// The group's members, sorted by member number (Raft node id).
     pub members: Vec<MemberStatus>,
     /// The hosts that a new group is still waiting to hear from before it can start for the first
-    /// time.
+    /// time. For a restored group that lacks a majority, the hosts that have not joined.
     pub waits_for: Vec<u64>,
     /// The reason why the group has stopped running on this host, or `None` if it has not stopped.
     pub stopped: Option<String>,

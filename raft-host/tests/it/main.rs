@@ -52,6 +52,7 @@ mod replacements;
 mod request_ids;
 mod rest;
 mod restarts;
+mod restored_majority;
 mod restores;
 mod sessions;
 mod single_thread;

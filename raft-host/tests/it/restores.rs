@@ -4,6 +4,7 @@ use std::fs;
 use std::io::{self, Read};
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use raftcore::Storage;
 use raftcore_host::engine::Engine;
@@ -68,8 +69,9 @@ fn an_old_cluster_at_the_same_addresses_never_mixes_with_the_restored_one() {
     new.start(1);
     new.wait_for_event("belongs to another cluster");
     old.write(2, "old");
-    new.write(1, "new");
-    assert_eq!((old.list(3), new.list(1)), ("a old".to_owned(), "a new".to_owned()));
+    let error = new.group(1).with_timeout(Duration::from_secs(1)).propose("alone").unwrap_err();
+    assert_eq!(error.kind, ErrorKind::NotAccepted, "{error}");
+    assert_eq!((old.list(3), new.group(1).local(0).read("")), ("a old".into(), Ok(b"a".into())));
     assert!(old.group(2).status().term < new.group(1).status().term);
 
     // Start the new cluster's host 3 at the address of the old cluster's host 3. Host 2 of the old
@@ -77,6 +79,7 @@ fn an_old_cluster_at_the_same_addresses_never_mixes_with_the_restored_one() {
     old.close(3);
     new.start(3);
     new.wait_for_voters(3, &[1, 3]);
+    new.write(1, "new");
     assert_eq!(new.list(3), "a new");
     assert_eq!(old.group(2).local(0).read(""), Ok(b"a old".to_vec()));
 }

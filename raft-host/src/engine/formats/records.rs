@@ -41,6 +41,7 @@ pub(super) const SKIPPED: u64 = 6;
 pub(super) const FAILED: u64 = 7;
 const CLAIMS: u64 = 24;
 const IS_GIVEN_UP: u64 = 25;
+const AWAITS_HOSTS: u64 = 26;
 
 /// Identifies one run of a host process on a data folder, from start to exit. It also tells how far
 /// the folder's contents have advanced (`epoch`). Peers use it to detect a host that runs on an old
@@ -309,6 +310,9 @@ pub(crate) struct GroupRecords {
     /// Whether a quorum recovery has removed the group from this data folder, so that the host must
     /// be added to the group again. The `write` method does not store this flag.
     pub(crate) is_given_up: bool,
+    /// Whether the group was restored here, and a majority of its hosts has yet to accept their
+    /// invitations. [`Self::write`] does not store this flag.
+    pub(crate) awaits_hosts: bool,
     pub(crate) objection: Option<StoredObjection>,
     /// Whether this host founds the group only on an operator's order: see `membership::orders`.
     /// [`Self::write`] does not store this flag.
@@ -336,6 +340,7 @@ impl GroupRecords {
                 NEEDS_ORDER => records.needs_order = true,
                 IS_RESTORING => records.is_restoring = true,
                 IS_GIVEN_UP => records.is_given_up = true,
+                AWAITS_HOSTS => records.awaits_hosts = true,
                 OBJECTION => {
                     let fields = from.u64().zip(from.text());
                     records.objection = fields
@@ -353,8 +358,8 @@ impl GroupRecords {
         Ok(records)
     }
 
-    /// Writes these records to `storage`, replacing the stored ones. The flags `is_restoring` and
-    /// `is_given_up` are not written.
+    /// Writes these records to `storage`, replacing the stored ones. The flags `is_restoring`,
+    /// `is_given_up` and `awaits_hosts` are not written.
     pub(crate) fn write(&self, storage: &GroupStorage) -> Result<(), Error> {
         let mut member_identity = Vec::new();
         let mut tombstones = Vec::new();
@@ -385,6 +390,10 @@ impl GroupRecords {
 
     pub(crate) fn write_restoring(storage: &GroupStorage, is_restoring: bool) -> Result<(), Error> {
         storage.write_records(&[(IS_RESTORING, if is_restoring { &[1] } else { &[] })])
+    }
+
+    pub(crate) fn write_awaits_hosts(storage: &GroupStorage, awaits: bool) -> Result<(), Error> {
+        storage.write_records(&[(AWAITS_HOSTS, if awaits { &[1] } else { &[] })])
     }
 
     /// Whether this host has left or deleted the group, and is not rejoining it.

@@ -20,6 +20,7 @@ use crate::engine::machine::Machine;
 use crate::engine::membership::joining::{self, Facts, Reference, Reply};
 use crate::engine::peers::Sender;
 use crate::engine::peers::directory::Listing;
+use crate::engine::rules::invitations::ACCEPTED;
 use crate::types::options::FirstStart;
 
 /// Before this host accepts or refuses an invitation to join a group, it waits for responses from
@@ -117,6 +118,7 @@ impl PendingMember {
         let silent: Vec<u64> =
             context.named_hosts().filter(has_failed).map(|host| host.0).collect();
         let reason = match context.settings.options.first_start {
+            _ if self.records.founders.0.is_empty() && !self.records.claims.is_empty() => ACCEPTED,
             _ if !self.records.may_found() => {
                 "no leader: this host has left or deleted the group, and never creates it again. \
                  Add it with add_member on a member, or give a new group a new id"

@@ -93,6 +93,7 @@ impl Engine {
                 self.propose(call, CommandKind::Once, header.before(&command))
             }
             Ask::Read { reader, min_index } => self.add_read(call, reader, min_index),
+            Ask::CatchUpWithMembers => self.catch_up_with_members(call),
             Ask::WaitForNewer(index) => {
                 let Call { group, caller, deadline } = call;
                 let calls = self.calls_with_place(group, |calls| calls.reads.watches())?;
@@ -251,6 +252,14 @@ impl Engine {
             None => reads.push(query),
         }
         Ok(())
+    }
+
+    /// A restored group holds its reads while it waits for its hosts, but it has only one voter.
+    fn catch_up_with_members(&mut self, call: Call) -> Result<(), Error> {
+        match self.groups.running(call.group).is_some_and(|group| group.awaits_hosts) {
+            true => self.wait(call, Until::CaughtUp),
+            false => self.add_read(call, Reader::Index, None),
+        }
     }
 
     fn wait_until_at(

@@ -59,6 +59,9 @@ pub(crate) struct Situation<'a> {
     /// Whether the oldest pending removal has timed out. A removal waits until a majority of the
     /// remaining voters is live.
     pub(crate) is_removal_overdue: bool,
+    /// Whether the group was restored, and too few hosts have accepted their invitations. Until
+    /// then no member is added to the Raft configuration.
+    pub(crate) awaits_hosts: bool,
 }
 
 impl Situation<'_> {
@@ -193,7 +196,8 @@ impl Situation<'_> {
             return facts.invitee.map(|folder| Step::Bind(vec![(member.id, folder)]));
         }
         if !member.is_in(self.configuration) {
-            return Some(Step::Change(ConfChangeKind::AddLearner, member.id));
+            let step = Step::Change(ConfChangeKind::AddLearner, member.id);
+            return (!self.awaits_hosts).then_some(step);
         }
         (facts.health.is_ready() && facts.has_last_step && !member.never_votes)
             .then_some(Step::Change(ConfChangeKind::AddVoter, member.id))
@@ -255,6 +259,7 @@ mod tests {
             configuration,
             facts,
             is_removal_overdue,
+            awaits_hosts: false,
         }
         .next_step()
     }

@@ -34,6 +34,9 @@ pub(crate) struct Wait {
 pub(crate) enum Until {
     /// Waits until the state machine is restored, which completes the opening of the group.
     Restored,
+    /// Waits until this member has applied an entry of its current term. On a group's only voter,
+    /// the member table is then up to date.
+    CaughtUp,
     Leads(HostId),
     Votes(HostId),
     /// Waits until the host has the role that it was added with, and the machine at the listed
@@ -72,6 +75,10 @@ pub(crate) struct Facts<'a> {
     pub(crate) is_leader: bool,
     /// What `watch_leadership` returns: the term in which this member leads, or else zero.
     pub(crate) watched_term: u64,
+    /// Whether this member has applied an entry of its current term.
+    pub(crate) is_caught_up: bool,
+    /// The cause and the cure, while a restored group waits for a majority of its hosts.
+    pub(crate) awaits_hosts: Option<String>,
 }
 
 impl Wait {
@@ -82,6 +89,13 @@ impl Wait {
         let done = |is_done: bool| is_done.then(|| Ok(Vec::new()));
         match self.until {
             Until::Restored => None,
+            Until::CaughtUp => done(leader.is_some() && facts.is_caught_up),
+            Until::Votes(_) | Until::HasRole { .. }
+                if self.deadline <= facts.now
+                    && let Some(reason) = &facts.awaits_hosts =>
+            {
+                Some(Err(Error::unknown(reason.clone())))
+            }
             Until::AnotherLeads => done(leader.is_some() && !facts.is_leader),
             Until::Leads(host) => done(*leader == Some(host)),
             Until::LeadershipChanges(known) => {
@@ -117,6 +131,9 @@ impl Wait {
                             "the machine at {address} is not the member on host {host}: {cure}"
                         ));
                     }
+                }
+                if facts.awaits_hosts.is_some() && awaited != Awaited::RoleOnly {
+                    return done(view.route.folder.is_some());
                 }
                 let Member { never_votes, may_be_replaced, .. } = view.member;
                 if *never_votes && !may_be_replaced {
@@ -199,6 +216,7 @@ impl Until {
                 ErrorKind::OutcomeUnknown,
                 "the state machine was not restored before the timeout".to_owned(),
             ),
+            Self::CaughtUp => (ErrorKind::NotAccepted, "no leader".to_owned()),
             Self::Leads(host) => (
                 ErrorKind::NotAccepted,
                 format!("host {host} did not take over leadership before the timeout"),

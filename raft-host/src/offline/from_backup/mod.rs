@@ -37,6 +37,10 @@ pub struct Restored {
 ///    any order. The other members join automatically. A durable state machine starts with an empty
 ///    database on every host.
 ///
+/// The group serves no commands and no linearizable reads until a majority of `members` has
+/// accepted its invitation. It does not wait until they have the state. Give up a host that will
+/// not start with [`Group::remove_member`](crate::Group::remove_member).
+///
 /// The restored group has a much higher term than the original group, and a new identity, so the
 /// two groups never mix. Sessions and request ids are restored from the backup.
 ///

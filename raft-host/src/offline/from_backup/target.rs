@@ -130,6 +130,7 @@ impl Target<'_> {
             let tombstones = GroupRecords::read(&storage)?.tombstones;
             GroupRecords { member_identity, tombstones, ..GroupRecords::default() }
                 .write(&storage)?;
+            GroupRecords::write_awaits_hosts(&storage, self.members.len() > 1)?;
             GroupRecords::write_restoring(&storage, false)?;
         }
         Ok(folder.sync()?)

@@ -9,6 +9,7 @@ use super::Running;
 use crate::engine::context::Context;
 use crate::engine::formats::frame::GroupFrame;
 use crate::engine::ids::{Endpoint, MemberId, Route};
+use crate::engine::rules::invitations::ACCEPTED;
 use crate::engine::rules::replies::Confirmation;
 use crate::engine::rules::skips::CURE;
 use crate::engine::rules::waits::{Facts, Until, Wait};
@@ -92,6 +93,8 @@ impl Running {
             leader: self.leader().map(|leader| leader.host),
             is_leader: self.is_leader(),
             watched_term: self.watched_term(),
+            is_caught_up: self.applied.position.term.0 == self.term(),
+            awaits_hosts: self.why_hosts_are_awaited(),
         };
         self.calls.waits.finish(&mut context.out, |wait| wait.outcome(&facts));
     }
@@ -203,8 +206,7 @@ impl Running {
             .filter(is_silent)
             .map(|route| route.host.0)
             .collect();
-        let has_leader = self.leader().is_some();
-        if has_leader {
+        if self.leader().is_some() && !self.awaits_hosts {
             let why = if !self.is_majority(|voter| !silent.contains(&voter.host.0)) {
                 "no majority responds, and the command has waited for most of its timeout"
             } else if context.now() > self.timers.interrupted_until {
@@ -219,8 +221,16 @@ impl Running {
             let longest = context.election_timeout() / 2;
             self.calls.proposals.refuse_late(context.now(), longest, late, &mut context.out);
         }
+        self.expire_calls(&silent, context);
+    }
+
+    /// Fails the calls whose deadline has passed, with the most likely cause.
+    fn expire_calls(&mut self, silent: &[u64], context: &mut Context) {
+        let has_leader = self.leader().is_some();
+        let awaits_hosts = self.why_hosts_are_awaited();
         let is_quorum_lost = self.is_quorum_lost(context);
         let has_disagreement = self.voters().any(|voter| self.skips.disagrees_with(voter.id));
+        let has_no_log = self.last_index() == Index::ZERO;
         let is_disk_full = context.disk.is_space_short;
         let is_machine_late = self.backlog.is_late;
         let are_followers_unwell = self.is_leader()
@@ -228,7 +238,7 @@ impl Running {
             && self.is_majority(|voter| self.health_of(voter, context).is_running());
         let unwell = are_followers_unwell.then(|| self.why_no_commit(context));
         let Context { peers, out, clocks, .. } = context;
-        self.calls.expire(clocks.now, peers, &silent, out, |kind| {
+        self.calls.expire(clocks.now, peers, silent, out, |kind| {
             let reason = match kind {
                 _ if has_leader && is_disk_full => {
                     "the call timed out because this host's disk is full"
@@ -238,6 +248,7 @@ impl Running {
                      member's state machine"
                 }
                 _ if let Some(reason) = &unwell => reason,
+                ErrorKind::NotAccepted if let Some(reason) = &awaits_hosts => reason,
                 ErrorKind::OutcomeUnknown => {
                     "the call's outcome was not confirmed before the timeout"
                 }
@@ -250,9 +261,10 @@ impl Running {
                 _ if has_disagreement => {
                     &format!("no leader: the members disagree about a skipped command. {CURE}")
                 }
+                _ if has_no_log => ACCEPTED,
                 _ => "no leader",
             };
-            peers.timeout_error(kind, reason, silent.clone())
+            peers.timeout_error(kind, reason, silent.to_vec())
         });
     }
 }

@@ -53,7 +53,8 @@ impl Running {
     /// otherwise schedules the next check.
     pub(super) fn check_deadline(&mut self, context: &mut Context) {
         self.deadline_timer.alarm = None;
-        let is_due_here = self.leading_term() > 0 && self.calls.proposals.has_version_two;
+        let is_due_here =
+            self.leading_term() > 0 && self.calls.proposals.has_version_two && !self.awaits_hosts;
         let Some(deadline) = self.deadline_timer.deadline.filter(|_| is_due_here) else { return };
         let now = context.now();
         let time = self.next_time(context);

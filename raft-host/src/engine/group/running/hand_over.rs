@@ -161,11 +161,11 @@ impl Running {
         }
     }
 
-    /// The term that `watch_leadership` returns: zero unless this member leads and has not
+    /// The term that `watch_leadership` returns: zero unless this member leads, serves and has not
     /// resigned.
     pub(super) fn watched_term(&self) -> u64 {
         let has_resigned = self.planned().is_some_and(|plan| plan.reason == Reason::Resigned);
-        if has_resigned { 0 } else { self.leading_term() }
+        if has_resigned || self.awaits_hosts { 0 } else { self.leading_term() }
     }
 
     pub(super) fn tick_hand_over(&mut self, context: &mut Context) -> Result<(), Failure> {

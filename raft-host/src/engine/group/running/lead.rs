@@ -224,6 +224,7 @@ impl Running {
             members: &state.members,
             configuration: &self.applied.configuration,
             facts: &|member| self.facts_of(member, status, context),
+            awaits_hosts: self.awaits_hosts,
             is_removal_overdue: since.is_some_and(|(_, since)| context.now() - since >= patience),
         })
     }

@@ -27,11 +27,13 @@
 //! | `backlog` | the bound for entries that wait for the state machine |
 //! | `repairs` | reports for `upgrade` and `verify`; failed and skipped commands |
 //! | `after_crash` | finding out after a crash whether a command caused it |
+//! | `after_restore` | the wait of a restored group for a majority of its hosts |
 //! | `invariants` | what must hold after every turn |
 //! | `report` | status and events |
 //! | `calls` | calls that wait for a condition of the group, and the timeouts of all calls |
 
 mod after_crash;
+mod after_restore;
 mod apply;
 mod backlog;
 mod calls;
@@ -103,6 +105,8 @@ pub(crate) struct Running {
     /// Index of the last entry that was appended to this log to recover from a lost quorum. The
     /// member table is valid only once that entry is applied.
     recovered_at: Index,
+    /// Whether the group was restored here, and serves nothing yet: see `after_restore`.
+    pub(crate) awaits_hosts: bool,
     storage: GroupStorage,
     node: Node<NodeLog>,
     routes: Routes,

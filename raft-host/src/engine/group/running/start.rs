@@ -120,6 +120,7 @@ impl Running {
             tag: GroupTag { group: GroupId(storage.id()), identity: member_identity.identity },
             own: member_identity.member,
             recovered_at: Continued::read(&storage)?.map(|it| it.appended).unwrap_or_default(),
+            awaits_hosts: GroupRecords::read(&storage)?.awaits_hosts,
             storage,
             node,
             routes: Routes { founders, ..Routes::default() },
