@@ -77,10 +77,8 @@ class Host:
     any number of groups.
 
     `members` maps the ids of the initial members to their addresses, and is the same on all of
-    them. A host that is not listed needs `listen`, and waits until a member adds it. An empty host
-    joins only the cluster that its options point to, so give it the founders' list, a running
-    member, or the `cluster` name of the other hosts. On a network, a new folder with neither
-    `members` nor a name is refused.
+    them. A host that is not listed needs `listen`, and waits until a member adds it. Its `members`
+    or `cluster` must point to that member's cluster.
 
     `listen` is the address to bind, if that differs from this host's entry in `members`. `address`
     is the address that other hosts connect to. `timeout` is the time limit for each call (default
@@ -89,14 +87,11 @@ class Host:
     One of the host's threads passes each HostEvent to `on_event` and to the logger "raftcore". With
     `control=False`, the command-line tool `raftcore` cannot connect to the host.
 
-    `first_start` matters when the data folder holds no earlier state for a group. The host must
-    then either found (create) the group or join it. With "auto", founders on a network wait until
-    an operator runs `raftcore found FOLDER` on one of them, unless one is already a founder of
-    another group. If the host's own address and all of `members` are loopback IP addresses or
-    `localhost`, it only waits 2.5 election timeouts for members of an existing group. With "found",
-    it needs no operator, so founders that have all lost their folders found a second, empty group.
-    With "join", it waits to be added. Hosts with different `cluster` names refuse each other's
-    connections.
+    `first_start` matters when the data folder holds no earlier state for a group. With "auto",
+    founders on a network wait until an operator runs `raftcore found FOLDER` on one of them. With
+    "found", they need no operator, so founders that have all lost their folders found a second,
+    empty group. With "join", the host waits to be added. Hosts with different `cluster` names
+    refuse each other's connections.
 
     `balance_leaders` spreads the leaders of the groups over the hosts. `metadata`, at most 1024
     bytes, appears in this member's status on all hosts. `persist_interval` is the maximum number of

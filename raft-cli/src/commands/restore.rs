@@ -81,7 +81,7 @@ pub(crate) fn restore(arguments: &Arguments<'_>) -> Result<Output> {
         .line(format!("Restored {}.", named("group", &ids)))
         .line(format!(
             "Start host {host} on this folder. Its program must open these groups, or the other \
-             hosts found them again, empty."
+             hosts take them for new, empty groups."
         ))
         .line(
             "Restore these groups on no other host. The other hosts join by themselves, on \

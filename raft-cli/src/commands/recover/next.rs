@@ -53,7 +53,7 @@ pub(super) fn steps(
         ));
     }
     let start = "Start the survivors. Move any folder and database of a lost host aside, and start \
-                 that host with the option `first_start` set to join.";
+                 that host. On loopback addresses, set its option `first_start` to join.";
     steps.push((start.to_owned(), vec![]));
     let additions = additions(plan, folder);
     if !additions.is_empty() {
