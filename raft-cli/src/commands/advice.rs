@@ -95,8 +95,8 @@ fn after_restore(group: &Status, folder: &Path) -> Option<String> {
         format!(
             "restored, and serves nothing until a majority of its hosts has joined. Stop the old \
              cluster, and start {} without the old data. Correct an address with `raftcore \
-             members add {folder} HOST ADDRESS{GROUPS}`, or give a host up with `raftcore members \
-             remove {folder} HOST{GROUPS}`.",
+             members add {folder} HOST ADDRESS{GROUPS}`. Only if a host is stopped for good, give \
+             it up with `raftcore members remove {folder} HOST{GROUPS}`.",
             named("host", &group.waits_for)
         )
     })

@@ -319,3 +319,81 @@ fn an_emptied_founder_of_a_later_group_still_needs_an_order_for_an_earlier_one()
     engines.run(LONG);
     assert_eq!([1, 2].map(|host| engines.status(host).member), [0, 0]);
 }
+
+#[test]
+fn waits_and_inquiries_that_time_out_before_the_order_name_the_cure_too() {
+    let mut engines = waiting(1, 1);
+    for ask in [Ask::WaitUntilVoter(1), Ask::Snapshot, Ask::Upgrade] {
+        let call = engines.ask(1, ask);
+        let error = engines.wait(call).unwrap_err();
+        assert!(error.reason.starts_with("not founded"), "{error}");
+    }
+}
+
+#[test]
+fn a_founder_may_get_another_folder_while_the_group_waits_for_an_order() {
+    for ordered in 1..=3 {
+        let mut engines = waiting(3, 1);
+        empty(&mut engines, &[3]);
+        engines.start(3);
+        engines.run(LONG);
+        assert!(statuses(&engines).all(|it| it.stopped.is_none() && it.waits_for.is_empty()));
+        found(&mut engines, ordered).unwrap();
+        (1..=3).for_each(|host| engines.write(host, "a"));
+    }
+}
+
+#[test]
+fn a_founding_that_a_changed_folder_has_blocked_succeeds_after_the_advised_deletion() {
+    let mut engines = cluster(2, 1);
+    engines.options.first_start = FirstStart::Found;
+    [1, 2].into_iter().for_each(|host| engines.start(host));
+    engines.run(ELECTION_TIMEOUT);
+    engines.stop(1);
+    empty(&mut engines, &[2]);
+    [1, 2].into_iter().for_each(|host| engines.start(host));
+    engines.run(LONG);
+    let reason = engines.status(2).stopped.clone().unwrap();
+    assert!(reason.contains("delete it on all founders, and then open it again"), "{reason}");
+    for host in [1, 2] {
+        let deletion = engines.ask(host, Ask::CloseGroup { deletes: true });
+        engines.wait(deletion).unwrap();
+    }
+    [1, 2].into_iter().for_each(|host| engines.open_groups(host));
+    engines.write(2, "a");
+}
+
+#[test]
+fn waiting_founders_learn_of_their_group_when_another_founders_disk_returns() {
+    let mut engines = waiting(3, 1);
+    found(&mut engines, 1).unwrap();
+    engines.write(3, "a");
+    let old = empty(&mut engines, &[1, 2, 3]);
+    (1..=3).for_each(|host| engines.start(host));
+    engines.run(LONG);
+    engines.stop(1);
+    engines.disks.insert(1, old[&1].clone());
+    engines.start(1);
+    engines.run_until(|engines| engines.warnings(2).contains("host 2 had another folder"));
+}
+
+#[test]
+fn an_added_host_whose_member_number_is_its_id_is_no_founder() {
+    // The host learns of its membership from an answer to its query, or from the leader's message.
+    for delay in 0..10 {
+        let mut engines = waiting(1, 1);
+        found(&mut engines, 1).unwrap();
+        engines.add_member(1, 2);
+        engines.options.members.insert(2, "host-2:1".to_owned());
+        engines.start_without_groups(2);
+        engines.run(2 * ELECTION_TIMEOUT + delay * TICK);
+        engines.hold_all();
+        engines.open_groups(2);
+        (0..50).for_each(|_| engines.pass_one_round());
+        assert_eq!(engines.status(2).member, 2);
+        let (machine, members) = (Probe::boxed(&Arc::default()), [(2, "host-2:1".into())].into());
+        engines.ask_in(2, 2, Ask::Open { machine, members: Some(Box::new(members)) });
+        (0..50).for_each(|_| engines.pass_one_round());
+        assert_eq!(engines.sides[&2].outside.metrics.groups[1].member, 0, "{delay}");
+    }
+}

@@ -229,3 +229,13 @@ fn a_group_moves_to_the_founder_of_the_cluster_without_being_founded_again() {
     old.delete().unwrap();
     assert_eq!(new.read("").unwrap(), b"b");
 }
+
+#[test]
+fn a_running_member_in_the_groups_own_list_confirms_the_cluster() {
+    let mut engines = Engines::founded(1);
+    engines.options.members = addresses(&[4]);
+    engines.start_without_groups(4);
+    let (machine, members) = (Probe::boxed(&Arc::default()), Some(Box::new(addresses(&[1]))));
+    engines.ask(4, Ask::Open { machine, members });
+    add(&mut engines, 1, 1, 4).unwrap();
+}

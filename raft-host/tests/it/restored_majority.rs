@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use raftcore_host::engine::{Ask, CommandKind};
+use raftcore_host::engine::{Ask, CommandKind, add_member};
 use raftcore_host::{ErrorKind, FirstStart, Options, restore_backup_on};
 use raftcore_log::{Folder, PowerLoss, SimDisk};
 
@@ -127,6 +127,24 @@ fn removals_pass_a_held_command_and_end_the_wait() {
     assert_eq!((engines.answer(held), &engines.status(1).waits_for), (None, &vec![2]));
     engines.remove(2);
     engines.wait(held).unwrap();
+}
+
+#[test]
+fn learners_neither_end_the_wait_nor_prolong_it() {
+    let mut engines = restored(3);
+    for host in 4..=8 {
+        let command = add_member(host, &format!("host-{host}:1"));
+        let call = engines.ask(1, Ask::Propose(CommandKind::AddLearner, command));
+        engines.wait(call).unwrap();
+    }
+    (4..=8).for_each(|host| engines.start(host));
+    engines.assert_holds_calls(1, "start hosts [2, 3]");
+
+    let mut engines = restored(3);
+    let call = engines.ask(1, Ask::Propose(CommandKind::AddLearner, add_member(4, "host-4:1")));
+    engines.wait(call).unwrap();
+    engines.start(2);
+    engines.write(1, "b");
 }
 
 #[test]

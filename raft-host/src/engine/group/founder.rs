@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::pending_member::{Admission, PendingMember};
+use crate::engine::commands::Calls;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::founding::View;
@@ -44,6 +45,11 @@ fn hash_of(members: &BTreeMap<u64, String>) -> u64 {
     numbers.fold(0, |hash, number| mix(hash ^ number))
 }
 
+pub(super) const fn why_not_founded(context: &Context) -> &'static str {
+    let has_tool = cfg!(unix) && context.settings.options.control;
+    if has_tool { NOT_FOUNDED } else { NOT_FOUNDED_WITHOUT_TOOL }
+}
+
 /// Why a founder still waits, although it may found its group and no host has objected.
 const fn delay_reason(missing: &[u64]) -> &'static str {
     if missing.is_empty() {
@@ -78,13 +84,14 @@ impl Founder {
         let members_hash = hash_of(members);
         let records = &mut pending_member.records;
         let hosts = members.keys().copied().map(HostId);
-        let founding = Founding::new(context.endpoint(), hosts, &records.founders);
+        let mut founding = Founding::new(context.endpoint(), hosts, &records.founders);
         records.founders = founding.founders().clone();
         records.claim_as_founder(context.endpoint());
         let needs_order = context.orders.are_needed(records.needs_order);
         if std::mem::replace(&mut records.needs_order, needs_order) != needs_order {
             records.write_needs_order(&pending_member.storage)?;
         }
+        founding.needs_order = needs_order;
         records.objection.take_if(|objection| objection.members_hash != members_hash);
         records.write(&pending_member.storage)?;
         Ok(Self {
@@ -169,7 +176,7 @@ impl Founder {
         self.reported_missing = missing;
         let objection = self.objection(pending_member);
         let reason = if self.awaits_order(pending_member, context) {
-            self.advise_order(context)
+            self.advise_order(&mut pending_member.calls, context)
         } else {
             objection.as_deref().unwrap_or(delay_reason(&self.reported_missing))
         };
@@ -179,11 +186,15 @@ impl Founder {
         self.complete(pending_member, context)
     }
 
-    /// Returns the advice to give an order. Also warns with it, once the other hosts have had the
-    /// time to object, or to found the group without an order.
-    fn advise_order(&self, context: &mut Context) -> &'static str {
-        let has_tool = cfg!(unix) && context.settings.options.control;
-        let advice = if has_tool { NOT_FOUNDED } else { NOT_FOUNDED_WITHOUT_TOOL };
+    /// Returns the advice to give an order, and gives it to the waits that time out. Also warns
+    /// with it, once the other hosts have had the time to object, or to found the group unordered.
+    fn advise_order(&self, calls: &mut Calls, context: &mut Context) -> &'static str {
+        let advice = why_not_founded(context);
+        let Context { peers, out, clocks, .. } = context;
+        calls.waits.finish(out, |wait| {
+            let timeout = || Error::new(wait.until.timeout(peers, &[]).kind, advice);
+            (wait.deadline <= clocks.now).then(|| Err(timeout()))
+        });
         if context.now() >= self.began + context.election_timeout() {
             context.out.warn(context.now(), None, advice.to_owned());
         }
@@ -199,6 +210,15 @@ impl Founder {
         let query = Frame::FoundingQuery { group: pending_member.group() };
         let directory = &context.peers.directory;
         self.non_founders.retain(|other, _| directory.is_connected((*other).into()));
+        let has_new_folder = |founder: Endpoint| {
+            let link = directory.link(Route { host: founder.host, folder: None });
+            link.is_some_and(|link| link.folder != founder.folder)
+        };
+        if self.founding.needs_order
+            && self.founding.founders().others(context.host()).any(has_new_folder)
+        {
+            self.founding.forget_confirmations();
+        }
         let connected = directory.links().map(|(endpoint, _)| endpoint);
         let others = connected.filter(|other| !self.founding.founders().contains(other.host));
         for other in others.collect::<Vec<_>>() {

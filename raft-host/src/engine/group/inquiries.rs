@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use super::founder::why_not_founded;
 use super::stopped::Stopped;
 use super::{Group, Phase, Running};
 use crate::engine::commands::proposals::Proposal;
@@ -181,9 +182,12 @@ impl Group {
         match self.running().map(Running::inquiry_facts) {
             Some(facts) if inquiry.purpose == Purpose::Verify => inquiry.verify(facts, context),
             Some(facts) => inquiry.upgrade(self.machine_version, facts, context),
-            None if inquiry.is_late(context) => {
-                not_accepted("no leader: this host is not a member yet")
-            }
+            None if inquiry.is_late(context) => match &self.phase {
+                Phase::Founding(member, founder) if founder.awaits_order(member, context) => {
+                    not_accepted(why_not_founded(context))
+                }
+                _ => not_accepted("no leader: this host is not a member yet"),
+            },
             None => Next::Wait,
         }
     }

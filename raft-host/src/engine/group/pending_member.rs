@@ -215,18 +215,36 @@ impl PendingMember {
         }
         let references: Vec<_> =
             hosts.into_iter().map(|host| (host, self.ask_reference(host, context))).collect();
+        let is_confirmed = self.ask_first_members(tag, context);
         let Settings { options, address, hashes, .. } = &context.settings;
         joining::reply(&Facts {
             host: context.host(),
             own: hashes,
             is_on_loopback: options.is_on_loopback(address.as_deref().unwrap_or_default()),
-            is_tied: self.records.knows(tag.identity)
+            is_tied: is_confirmed
+                || self.records.knows(tag.identity)
                 || context.peers.fits_as_member(sender.connection),
             inviter: tag.identity,
             theirs,
             references: &references,
             has_waited: context.now() >= waits_until,
         })
+    }
+
+    /// Whether one of the initial members that were given for this group is a member of the
+    /// inviter's group. Also asks them again.
+    fn ask_first_members(&self, tag: GroupTag, context: &mut Context) -> bool {
+        let mut is_confirmed = false;
+        for (Route { host, .. }, address) in self.first_members.iter().flatten().map(|it| &**it) {
+            let address = address.as_deref().unwrap_or_default();
+            if let Some(Ok(folder)) = context.peers.directory.who_is_at(*host, address) {
+                let endpoint = Endpoint { host: *host, folder };
+                context.peers.send(endpoint, &Frame::FoundingQuery { group: tag.group });
+                is_confirmed |=
+                    self.references.get(&endpoint) == Some(&Reference::Member(tag.identity));
+            }
+        }
+        is_confirmed
     }
 
     /// Asks `host`, which is listed in the `members` option, what it knows about this group. Does
@@ -300,7 +318,7 @@ impl PendingMember {
         let records = &mut self.records;
         records.vacate();
         records.member_identity = Some(member_identity);
-        context.orders.is_founder |= !founders.0.is_empty();
+        context.orders.is_founder |= founders.owner_of(context.disk.id()).is_some();
         records.founders = founders;
         records.objection = None;
         records.write(&self.storage)?;

@@ -57,7 +57,7 @@ impl fmt::Display for Objection {
             Self::OtherFounders { reporter, founders } if founders.is_empty() => write!(
                 f,
                 "host {reporter} waits to be added to the group instead of creating it: give all \
-                 founders the same `members`"
+                 founders the same `members`, and do not set their `first_start` to join"
             ),
             Self::OtherFounders { reporter, founders } => write!(
                 f,
@@ -67,8 +67,8 @@ impl fmt::Display for Objection {
             Self::FolderChanged(host) => write!(
                 f,
                 "host {host} had another folder earlier, while the group was being created. If the \
-                 group has never worked, stop all founders, empty their data folders and start \
-                 them again"
+                 group has never worked, delete it on all founders, and then open it again. Or \
+                 empty their folders, if those hold no other group"
             ),
             Self::Refused(host) => write!(
                 f,
@@ -128,6 +128,9 @@ pub(crate) struct Founding {
     /// The replies of the founders that have responded, and of any other hosts that object to
     /// creating the group.
     replies: BTreeMap<HostId, Reply>,
+    /// Whether this host founds the group only on an operator's order. It can wait long for that,
+    /// and a founder's folder may be replaced meanwhile.
+    pub(crate) needs_order: bool,
 }
 
 impl Founding {
@@ -140,7 +143,7 @@ impl Founding {
     ) -> Self {
         let mut founders = Founders(hosts.map(|host| (host, stored.folder_of(host))).collect());
         founders.set_folder(own);
-        Self { own: own.host, founders, replies: BTreeMap::new() }
+        Self { own: own.host, founders, replies: BTreeMap::new(), needs_order: false }
     }
 
     pub(crate) const fn founders(&self) -> &Founders {
@@ -189,15 +192,18 @@ impl Founding {
     /// The recorded folder ids become final once this host knows the folder of every founder. Until
     /// then, a founder that reconnects with a different folder replaces its earlier record.
     /// Replacing the record is safe, because the group cannot start before this host has confirmed
-    /// all folders.
+    /// all folders. They never become final on a host that needs an order: the order then says that
+    /// the group has not started with the earlier folder.
     fn meet(&mut self, founder: Endpoint) -> bool {
         if self.founders.folder_of(founder.host) == Some(founder.folder) {
             return true;
         }
-        if self.founders.is_complete() || !self.founders.contains(founder.host) {
+        let are_final = self.founders.is_complete() && !self.needs_order;
+        if are_final || !self.founders.contains(founder.host) {
             return false;
         }
         self.founders.set_folder(founder);
+        self.forget_confirmations();
         self.replies.remove(&founder.host);
         true
     }
@@ -263,7 +269,11 @@ impl Founding {
         }
         let mut hosts = theirs.hosts();
         let changed = hosts.find(|host| theirs.folder_of(*host) != self.founders.folder_of(*host));
-        changed.map_or(Reply::Confirms, |host| Reply::Objects(Objection::FolderChanged(host)))
+        match changed {
+            None => Reply::Confirms,
+            Some(_) if self.needs_order => Reply::Waits,
+            Some(host) => Reply::Objects(Objection::FolderChanged(host)),
+        }
     }
 
     /// This host's member identity, once all founders have confirmed and no host objects to

@@ -30,6 +30,7 @@ pub(crate) struct Facts<'a> {
     /// Whether the host has only loopback addresses.
     pub(crate) is_on_loopback: bool,
     /// Whether the folder ties the host to the inviter's cluster already, so that it is not empty.
+    /// The same holds if a host that was listed for this very group has confirmed the inviter.
     pub(crate) is_tied: bool,
     /// The identity of the inviter's group.
     pub(crate) inviter: GroupIdentity,

@@ -12,10 +12,10 @@ use crate::engine::peers::directory::Directory;
 use crate::engine::state::members::{Member, Members};
 use crate::types::status::Health;
 
-/// Why a call times out on a host that has accepted an invitation, and has heard nothing since.
-pub(crate) const ACCEPTED: &str = "no leader: this host has accepted an invitation, and waits for \
-    the leader. After a restore, a majority of the hosts must join first: see `raftcore status` on \
-    the restored host";
+/// Why a call times out on a host that has agreed to be a member, and has heard nothing since.
+pub(crate) const ACCEPTED: &str = "no leader: this host has not heard from its group. After a \
+    restore, a majority of the hosts must join first: see `raftcore status` on the restored host. \
+    Otherwise add this host with add_member on a member";
 
 /// A leader's knowledge of the hosts that may join. It ends with the leader's term.
 #[derive(Default)]

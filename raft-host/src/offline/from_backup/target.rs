@@ -266,7 +266,7 @@ fn undo(steps: &[Step], folder: &Folder) -> Result<(), raftcore_log::Error> {
 
 fn occupied(group: GroupId) -> Error {
     Error::misuse(format!(
-        "the data folder has group {group} already, and the group has run or was created \
-         by a different restore: restore into an empty folder"
+        "the data folder has group {group} already, and the group has run, waits to be \
+         founded, or was created by a different restore: restore into an empty folder"
     ))
 }

@@ -1,8 +1,8 @@
 //! The wait of a group that was restored from a backup for several hosts.
 //!
 //! Old members that have kept their folders continue as the old group, and refuse their
-//! invitations. So the restored host serves nothing until a majority of the member table has
-//! accepted. Until then it also adds nobody to the Raft configuration. No other member can
+//! invitations. So the restored host serves nothing until a majority of its future voters
+//! has accepted. Until then it also adds nobody to the Raft configuration. No other member can
 //! therefore lead, forward a command or ask for a read index, and only this host needs the rule.
 //! The operator can still change the member table, and so the hosts that count.
 
@@ -22,7 +22,7 @@ impl Running {
         if !self.awaits_hosts || self.applied.configuration.members().count() > 1 {
             return Vec::new();
         }
-        let staying = || self.members().iter().filter(|member| member.leaving.is_none());
+        let staying = || self.members().iter().filter(|it| it.leaving.is_none() && !it.never_votes);
         let missing: Vec<u64> =
             staying().filter(|it| it.folder.is_none()).map(|it| it.host.0).collect();
         if 2 * missing.len() < staying().count() { Vec::new() } else { missing }
@@ -34,7 +34,7 @@ impl Running {
         // raft-cli/src/wording.rs matches the beginning of this message.
         (!hosts.is_empty()).then(|| {
             format!(
-                "the restored group waits for a majority of its hosts: stop the old cluster, and \
+                "the restored group waits for a majority of its hosts: stop the old cluster. Then \
                  start hosts {hosts:?} on empty folders, or remove them with remove_member"
             )
         })
