@@ -379,21 +379,28 @@ fn waiting_founders_learn_of_their_group_when_another_founders_disk_returns() {
 
 #[test]
 fn an_added_host_whose_member_number_is_its_id_is_no_founder() {
-    // The host learns of its membership from an answer to its query, or from the leader's message.
-    for delay in 0..10 {
-        let mut engines = waiting(1, 1);
-        found(&mut engines, 1).unwrap();
-        engines.add_member(1, 2);
-        engines.options.members.insert(2, "host-2:1".to_owned());
-        engines.start_without_groups(2);
-        engines.run(2 * ELECTION_TIMEOUT + delay * TICK);
-        engines.hold_all();
-        engines.open_groups(2);
-        (0..50).for_each(|_| engines.pass_one_round());
-        assert_eq!(engines.status(2).member, 2);
-        let (machine, members) = (Probe::boxed(&Arc::default()), [(2, "host-2:1".into())].into());
-        engines.ask_in(2, 2, Ask::Open { machine, members: Some(Box::new(members)) });
-        (0..50).for_each(|_| engines.pass_one_round());
-        assert_eq!(engines.sides[&2].outside.metrics.groups[1].member, 0, "{delay}");
+    let mut engines = waiting(2, 1);
+    found(&mut engines, 1).unwrap();
+    engines.add_member(1, 3);
+    engines.options.members.insert(3, "host-3:1".to_owned());
+    engines.start_without_groups(3);
+    engines.run(LONG);
+    engines.hold_all();
+    engines.open_groups(3);
+    let last = engines.status(1).last;
+    while engines.status(1).last == last || engines.status(2).last == last {
+        engines.pass_one_round();
     }
+    // Host 3 has accepted, and restarts before the leader's first message. It cannot reach the
+    // leader, so it learns of its membership from the answer of host 2.
+    engines.stop_all();
+    engines.parted = vec![[1, 3]];
+    [1, 2].into_iter().for_each(|host| engines.start(host));
+    engines.run(LONG);
+    let transfer = engines.ask(1, Ask::Transfer(1));
+    engines.wait(transfer).unwrap();
+    engines.start(3);
+    engines.run_until(|engines| engines.status(3).member == 3);
+    open_later_group(&mut engines, 3, &[3]);
+    assert!(write_in_later_group(&mut engines, 3).is_err());
 }
