@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use libc::addrinfo;
 
+use raftcore_host::FirstStart;
+
 use crate::support::{Cluster, TIMEOUT, wait_for};
 
 static HANGING_LOOKUPS: AtomicU32 = AtomicU32::new(0);
@@ -63,6 +65,7 @@ fn start(cluster: &mut Cluster, host: u64, names: &[&str]) {
         *address = address.replace("127.0.0.1", name);
     }
     options.address = Some(options.members[&host].clone());
+    options.first_start = FirstStart::Found;
     cluster.start_with(host, &options);
 }
 
@@ -117,6 +120,7 @@ fn a_host_meant_for_the_network_warns_if_its_name_resolves_to_loopback() {
         let mut options = cluster.options(1);
         options.listen = Some(format!("{name}:0"));
         options.allow_unencrypted_network = is_for_network;
+        options.first_start = FirstStart::Found;
         cluster.start_with(1, &options);
         cluster.wait_for_event("leads");
         let has_warned = cluster.told().iter().any(|line| line.contains("loopback address"));
