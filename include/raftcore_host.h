@@ -384,8 +384,8 @@ typedef int32_t raftcore_first_start;
 /// localhost, it only waits 2.5 election timeouts for members of an existing group.
 #define RAFTCORE_FIRST_START_AUTO 0
 /// The host founds the group without an operator: at once on loopback addresses, and otherwise
-/// after 2.5 election timeouts, and at least 2.5 s. If all founders have lost their folders, they
-/// then found a second, empty group.
+/// after 2.5 election timeouts, and at least 2.5 s. Founders that have lost their folders can then
+/// found a second, empty group.
 #define RAFTCORE_FIRST_START_FOUND 1
 /// The host never founds a group, and waits to be added.
 #define RAFTCORE_FIRST_START_JOIN 2

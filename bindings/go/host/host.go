@@ -141,8 +141,8 @@ const (
 	// group.
 	FirstStartAuto FirstStart = iota
 	// FirstStartFound founds the group without an operator: at once on loopback addresses, and
-	// otherwise after 2.5 election timeouts, and at least 2.5 s. If all founders have lost their
-	// folders, they then found a second, empty group.
+	// otherwise after 2.5 election timeouts, and at least 2.5 s. Founders that have lost their
+	// folders can then found a second, empty group.
 	FirstStartFound
 	// FirstStartJoin never founds a group: the host waits to be added.
 	FirstStartJoin

@@ -89,7 +89,7 @@ class Host:
 
     `first_start` matters when the data folder holds no earlier state for a group. With "auto",
     founders on a network wait until an operator runs `raftcore found FOLDER` on one of them. With
-    "found", they need no operator, so founders that have all lost their folders found a second,
+    "found", they need no operator, so founders that have lost their folders can found a second,
     empty group. With "join", the host waits to be added. Hosts with different `cluster` names
     refuse each other's connections.
 

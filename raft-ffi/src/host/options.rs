@@ -38,8 +38,8 @@ pub type raftcore_first_start = i32;
 /// localhost, it only waits 2.5 election timeouts for members of an existing group.
 pub const RAFTCORE_FIRST_START_AUTO: raftcore_first_start = 0;
 /// The host founds the group without an operator: at once on loopback addresses, and otherwise
-/// after 2.5 election timeouts, and at least 2.5 s. If all founders have lost their folders, they
-/// then found a second, empty group.
+/// after 2.5 election timeouts, and at least 2.5 s. Founders that have lost their folders can then
+/// found a second, empty group.
 pub const RAFTCORE_FIRST_START_FOUND: raftcore_first_start = 1;
 /// The host never founds a group, and waits to be added.
 pub const RAFTCORE_FIRST_START_JOIN: raftcore_first_start = 2;

@@ -26,8 +26,8 @@ pub enum FirstStart {
     #[default]
     Auto,
     /// The host founds the group without an operator: at once on loopback addresses, and otherwise
-    /// after 2.5 election timeouts, and at least 2.5 s. If all founders have lost their folders,
-    /// they then found a second, empty group.
+    /// after 2.5 election timeouts, and at least 2.5 s. Founders that have lost their folders can
+    /// then found a second, empty group.
     Found,
     /// The host never founds a group, and waits to be added.
     Join,

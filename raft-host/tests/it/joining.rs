@@ -239,3 +239,16 @@ fn a_running_member_in_the_groups_own_list_confirms_the_cluster() {
     engines.ask(4, Ask::Open { machine, members });
     add(&mut engines, 1, 1, 4).unwrap();
 }
+
+#[test]
+fn a_member_of_another_cluster_in_the_groups_own_list_outweighs_equal_options() {
+    let mut engines = Engines::founded_with(1, 1, |it| it.cluster = Some("same".to_owned()));
+    start(&mut engines, 2, &[2]);
+    engines.write(2, "other");
+    engines.options.members = addresses(&[4]);
+    engines.start_without_groups(4);
+    let (machine, members) = (Probe::boxed(&Arc::default()), Some(Box::new(addresses(&[2]))));
+    engines.ask(4, Ask::Open { machine, members });
+    let error = add(&mut engines, 1, 1, 4).unwrap_err();
+    assert!(error.reason.contains("host 2, which belongs to another cluster"), "{error}");
+}

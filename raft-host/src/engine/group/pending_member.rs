@@ -213,16 +213,15 @@ impl PendingMember {
             self.named = hosts.iter().map(list).collect();
             context.have_members_changed = true;
         }
-        let references: Vec<_> =
+        let mut references: Vec<_> =
             hosts.into_iter().map(|host| (host, self.ask_reference(host, context))).collect();
-        let is_confirmed = self.ask_first_members(tag, context);
+        references.extend(self.ask_first_members(context));
         let Settings { options, address, hashes, .. } = &context.settings;
         joining::reply(&Facts {
             host: context.host(),
             own: hashes,
             is_on_loopback: options.is_on_loopback(address.as_deref().unwrap_or_default()),
-            is_tied: is_confirmed
-                || self.records.knows(tag.identity)
+            is_tied: self.records.knows(tag.identity)
                 || context.peers.fits_as_member(sender.connection),
             inviter: tag.identity,
             theirs,
@@ -231,20 +230,30 @@ impl PendingMember {
         })
     }
 
-    /// Whether one of the initial members that were given for this group is a member of the
-    /// inviter's group. Also asks them again.
-    fn ask_first_members(&self, tag: GroupTag, context: &mut Context) -> bool {
-        let mut is_confirmed = false;
-        for (Route { host, .. }, address) in self.first_members.iter().flatten().map(|it| &**it) {
-            let address = address.as_deref().unwrap_or_default();
-            if let Some(Ok(folder)) = context.peers.directory.who_is_at(*host, address) {
-                let endpoint = Endpoint { host: *host, folder };
-                context.peers.send(endpoint, &Frame::FoundingQuery { group: tag.group });
-                is_confirmed |=
-                    self.references.get(&endpoint) == Some(&Reference::Member(tag.identity));
-            }
-        }
-        is_confirmed
+    /// Like `ask_reference`, for the initial members that were given for this group.
+    fn ask_first_members(&self, context: &mut Context) -> Vec<(HostId, Reference)> {
+        let ask = |listing: &Listing| {
+            let (route, address) = &**listing;
+            let directory = &context.peers.directory;
+            let at = directory.who_is_at(route.host, address.as_deref().unwrap_or_default());
+            let reference = match at {
+                Some(Ok(folder)) => self.ask(Endpoint { host: route.host, folder }, context),
+                _ if directory.was_tried(*route) => Reference::Silent,
+                _ => Reference::Pending,
+            };
+            // The group may have left these hosts long ago. One that now waits on an empty folder
+            // is no sign of another cluster.
+            (
+                route.host,
+                if reference == Reference::Founding { Reference::Silent } else { reference },
+            )
+        };
+        self.first_members.iter().flatten().map(ask).collect()
+    }
+
+    fn ask(&self, other: Endpoint, context: &mut Context) -> Reference {
+        context.peers.send(other, &Frame::FoundingQuery { group: self.group() });
+        self.references.get(&other).copied().unwrap_or(Reference::Pending)
     }
 
     /// Asks `host`, which is listed in the `members` option, what it knows about this group. Does
@@ -253,11 +262,7 @@ impl PendingMember {
     fn ask_reference(&self, host: HostId, context: &mut Context) -> Reference {
         let directory = &context.peers.directory;
         match directory.named(host).copied() {
-            Some(link) => {
-                let endpoint = Endpoint { host, folder: link.folder };
-                context.peers.send(endpoint, &Frame::FoundingQuery { group: self.group() });
-                self.references.get(&endpoint).copied().unwrap_or(Reference::Pending)
-            }
+            Some(link) => self.ask(Endpoint { host, folder: link.folder }, context),
             None if !directory.was_tried(Route { host, folder: None }) => Reference::Pending,
             None => Reference::Silent,
         }

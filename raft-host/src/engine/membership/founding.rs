@@ -192,8 +192,8 @@ impl Founding {
     /// The recorded folder ids become final once this host knows the folder of every founder. Until
     /// then, a founder that reconnects with a different folder replaces its earlier record.
     /// Replacing the record is safe, because the group cannot start before this host has confirmed
-    /// all folders. They never become final on a host that needs an order: the order then says that
-    /// the group has not started with the earlier folder.
+    /// all folders. They never become final on a host that needs an order: the order, or the option
+    /// `Found` on an empty folder, then says that the group has not started with the earlier one.
     fn meet(&mut self, founder: Endpoint) -> bool {
         if self.founders.folder_of(founder.host) == Some(founder.folder) {
             return true;

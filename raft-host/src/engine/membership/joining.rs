@@ -30,13 +30,12 @@ pub(crate) struct Facts<'a> {
     /// Whether the host has only loopback addresses.
     pub(crate) is_on_loopback: bool,
     /// Whether the folder ties the host to the inviter's cluster already, so that it is not empty.
-    /// The same holds if a host that was listed for this very group has confirmed the inviter.
     pub(crate) is_tied: bool,
     /// The identity of the inviter's group.
     pub(crate) inviter: GroupIdentity,
     /// `None` if the inviter's `members` is empty, or if it runs 0.1.9.
     pub(crate) theirs: Option<&'a ClusterHashes>,
-    /// The responses of the other hosts in the `members` option.
+    /// The responses of the other hosts in the `members` option, and in the group's own list.
     pub(crate) references: &'a [(HostId, Reference)],
     /// Whether the time for those responses is over.
     pub(crate) has_waited: bool,
