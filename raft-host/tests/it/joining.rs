@@ -214,7 +214,7 @@ fn a_host_on_loopback_joins_without_members_or_a_name() {
     assert_eq!(cluster.list(2), "a");
 }
 
-/// Follows "Move a group" in docs/src/host-groups.md.
+/// Follows the steps to move a replica in docs/src/host-groups.md.
 #[test]
 fn a_group_moves_to_the_founder_of_the_cluster_without_being_founded_again() {
     let mut cluster = Cluster::founded(&[1]);

@@ -179,8 +179,8 @@ impl PendingMember {
                 None
             }
             Reply::OtherCluster(named) => Some(format!(
-                "host {inviter} has added host {own}, but the `members` option of host {own} \
-                 lists host {named}, which belongs to another cluster or is creating one. \
+                "host {inviter} has added host {own}, but the `members` of host {own} or of its \
+                 group lists host {named}, which belongs to another cluster or is creating one. \
                  Correct `members`, or the address in add_member"
             )),
             Reply::Unconfirmed => Some(format!(
