@@ -241,3 +241,19 @@ fn without_tls_a_host_uses_only_loopback_addresses() {
     assert_eq!(error.kind, ErrorKind::Misuse);
     assert!(error.reason.contains("allow_unencrypted_network"), "{error}");
 }
+
+#[test]
+fn a_moved_host_that_announces_no_address_gets_its_new_one_from_add_member() {
+    let mut cluster = Cluster::started(&[1]);
+    let stored = |cluster: &Cluster| cluster.group(1).status().members[0].address.clone();
+    cluster.group(1).propose("a").unwrap();
+    wait_for("the first address", || stored(&cluster) == cluster.addresses[&1]);
+    cluster.stop(1);
+    let (mut options, moved) = (cluster.options(1), free_address());
+    (options.listen, options.address) = (Some(moved.clone()), Some(String::new()));
+    cluster.start_with(1, &options);
+    cluster.group(1).propose("b").unwrap();
+    assert_eq!(stored(&cluster), cluster.addresses[&1]);
+    cluster.group(1).add_member(1, &moved).unwrap();
+    wait_for("the new address", || stored(&cluster) == moved);
+}
