@@ -9,8 +9,6 @@
 
 /// Behaviour that the guide (`docs/src`) allows.
 pub(crate) mod allowed {
-    use std::collections::BTreeSet;
-
     use raftcore_host::{Error, ErrorKind, Metrics, Status};
     use raftcore_log::{Disk, SimDisk};
 
@@ -299,14 +297,6 @@ pub(crate) mod allowed {
         state.folder.copy.is_some()
     }
 
-    /// A founder's folder that has `missed` the founding of a later group takes that group for new.
-    ///
-    /// > host-limits.md: A founder's folder that was absent when a later group was founded can
-    /// > found it again
-    pub(crate) fn may_found_missed_group(missed: &BTreeSet<u64>, group: u64) -> bool {
-        missed.contains(&group)
-    }
-
     // ---- Stops
 
     /// A host with a failing disk may stop, fail to start, fail a backup, and forget a refusal.
@@ -374,7 +364,7 @@ pub(crate) mod allowed {
     pub(crate) const CRASHES_WITHOUT_BLAME: u32 = 2;
 
     /// A second cluster need not answer calls if its founder at the borrowed address has stopped.
-    /// One group is enough, because an order founds all groups or none.
+    /// One group is enough, because the order is then refused for all groups that still wait.
     ///
     /// > host-limits.md: a new founder does not start if an older cluster with the same host id
     /// > dials it: it assumes that it has lost its disk.
@@ -506,6 +496,8 @@ pub(crate) mod margins {
 /// A change of the engine or the simulator changes the seeds' runs. To find a seed again, put
 /// `HOST_SIM_SECONDS` in the place of `HOST_SIM_SEED`.
 pub(crate) mod known_faults {
+    use std::collections::BTreeSet;
+
     use raftcore_host::{Error, ErrorKind};
 
     use crate::episodes::FailedCall;
@@ -513,6 +505,15 @@ pub(crate) mod known_faults {
 
     fn is_forgiven(name: &str) -> bool {
         !std::env::var("HOST_SIM_STRICT").is_ok_and(|all| all.split(',').any(|it| it == name))
+    }
+
+    /// A founder's folder that has `missed` the founding of a later group takes that group for new.
+    ///
+    /// > KNOWN_FAULTS.md: The folder was absent when the group was founded
+    ///
+    /// `HOST_SIM_STRICT=missed-group HOST_SIM_OPERATOR=founding HOST_SIM_SEED=25`
+    pub(crate) fn may_found_missed_group(missed: &BTreeSet<u64>, group: u64) -> bool {
+        missed.contains(&group) && is_forgiven("missed-group")
     }
 
     /// A host may fail to start because its disk is full. The guide says only that such a host

@@ -14,7 +14,7 @@ use raftcore_host::engine::Ask;
 use raftcore_host::testing::parts::MILLIS;
 
 use super::{Founding, TIMEOUT};
-use crate::exemptions::allowed;
+use crate::exemptions::known_faults;
 use crate::failure::check;
 use crate::simulator::trace;
 
@@ -134,7 +134,7 @@ impl Founding {
         let (id, folder) = (host + 1, &self.hosts[host].folder);
         let is_repeated =
             |group| self.foundings.repeated.contains(&(group, folder.members[&group].identity));
-        let may_repeat = allowed::may_found_missed_group(&folder.missed, group);
+        let may_repeat = known_faults::may_found_missed_group(&folder.missed, group);
         let allows = |(&other, member): (&u64, &Member)| {
             let is_covered = !is_repeated(group) || is_repeated(other) || may_repeat;
             member.is_founder && !new.contains(&other) && is_covered
