@@ -163,6 +163,7 @@ impl<S: Storage> Core<S> {
         }
         self.set_leader(None);
         self.pending.take(Pending::COALESCED);
+        self.log.close_block();
         self.acknowledged = Index::ZERO;
         self.election_elapsed = 0;
         self.draw_election_timeout();

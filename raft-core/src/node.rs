@@ -231,6 +231,13 @@ impl<S: Storage> Node<S> {
         }
     }
 
+    /// Frees the memory that a leader keeps for its next proposals, which also holds its latest
+    /// ones. It also does that once per election timeout, so call this only before its ticks stop.
+    #[doc(hidden)]
+    pub fn release_proposals(&mut self) {
+        self.raft.core.log.close_block();
+    }
+
     /// Handles a message from a peer.
     ///
     /// # Errors

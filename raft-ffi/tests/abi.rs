@@ -167,7 +167,7 @@ fn every_function_documents_the_owner_of_its_result() {
 }
 
 /// The core's functions that C cannot call, with the reasons.
-const NOT_IN_C: [(&str, &str); 12] = [
+const NOT_IN_C: [(&str, &str); 13] = [
     ("node::fault_with", "only the C ABI layer calls it, after a panic"),
     ("node::give_back", "not needed in C, where the node itself holds each Ready"),
     ("node::lend", "not needed in C, where the node itself holds each Ready"),
@@ -177,6 +177,7 @@ const NOT_IN_C: [(&str, &str); 12] = [
     ("node::set_randomized_election_timeout", "not public API: scenario tests use it"),
     ("node::last_position", "not public API: tests use it to check invariants"),
     ("node::renew_term", "not public API: the host uses it to restart a leader-only task"),
+    ("node::release_proposals", "not public API: the host calls it when a group rests"),
     ("node::term_at", "not public API: tests use it to check invariants"),
     ("wire::encode_into", "not needed in C, where a Ready provides encoded messages"),
     ("wire::encoded_len", "not needed in C, where a Ready provides encoded messages"),

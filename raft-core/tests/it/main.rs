@@ -26,6 +26,7 @@ mod lost_quorum;
 mod lost_state;
 mod many_groups;
 mod membership;
+mod memory;
 mod misuse;
 mod paper;
 mod poison;

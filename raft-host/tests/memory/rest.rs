@@ -3,6 +3,9 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use raftcore_host::engine::{Ask, CommandKind};
+
+use crate::engines::{Engines, TICK};
 use crate::support::{Cluster, List, wait_for};
 use crate::{BYTES, alone};
 
@@ -42,4 +45,27 @@ fn an_idle_group_uses_at_most_8_kb_of_memory() {
     // Each `growth` value is measured over one batch of new groups. A value is too high if one of
     // the host's buffers doubled in size during that batch, so check the median.
     assert!(growth[growth.len() / 2] <= 8 << 10);
+}
+
+#[test]
+fn a_resting_leader_does_not_keep_its_last_command() {
+    const GROUPS: u64 = 10;
+    const COMMAND_BYTES: usize = 10_000;
+    let _alone = alone();
+    // The simulated disk is in memory, so a new log file would count as growth.
+    let mut engines =
+        Engines::founded_with(3, GROUPS, |options| options.log.segment_bytes = 4 << 20);
+    let mut write_and_rest = |group| {
+        let command = format!("forget:{}", "x".repeat(COMMAND_BYTES));
+        let call = engines.ask_in(group, 1, Ask::Propose(CommandKind::Plain, command.into()));
+        engines.wait(call).unwrap();
+        engines.run(TICK);
+        engines.run_until(Engines::rests);
+        BYTES.load(Ordering::Relaxed)
+    };
+    // Skip the first writes, during which the hosts' own buffers grow.
+    let totals: Vec<i64> = (1..=GROUPS).map(&mut write_and_rest).skip(2).collect();
+    let growth = (totals[totals.len() - 1] - totals[0]) / (totals.len() as i64 - 1);
+    println!("{growth} bytes for each group");
+    assert!(growth < COMMAND_BYTES as i64 / 4);
 }
