@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftcore_host::engine::{Ask, CommandKind};
+use raftcore_host::engine::{Ask, CommandKind, Reader};
 use raftcore_host::{Answer, ErrorKind, FirstStart, Options, Status};
 use raftcore_log::SimDisk;
 
@@ -327,6 +327,18 @@ fn waits_and_inquiries_that_time_out_before_the_order_name_the_cure_too() {
         let call = engines.ask(1, ask);
         let error = engines.wait(call).unwrap_err();
         assert!(error.reason.starts_with("not founded"), "{error}");
+    }
+}
+
+#[test]
+fn local_reads_and_watches_that_time_out_before_the_order_name_the_cure_too() {
+    let mut engines = waiting(1, 1);
+    let read = |index| Ask::Read { reader: Reader::Index, min_index: Some(index) };
+    for ask in [Ask::WaitForNewer(0), read(0), read(1)] {
+        let call = engines.ask(1, ask);
+        let error = engines.wait(call).unwrap_err();
+        assert_eq!(error.kind, ErrorKind::NotAccepted);
+        assert!(error.reason.contains(ADVICE), "{error}");
     }
 }
 

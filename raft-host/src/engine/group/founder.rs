@@ -186,8 +186,9 @@ impl Founder {
         self.complete(pending_member, context)
     }
 
-    /// Returns the advice to give an order, and gives it to the waits that time out. Also warns
-    /// with it, once the other hosts have had the time to object, or to found the group unordered.
+    /// Returns the advice to give an order, and gives it to the waits and local reads that time
+    /// out. Also warns with it, once the other hosts have had the time to object, or to found the
+    /// group unordered.
     fn advise_order(&self, calls: &mut Calls, context: &mut Context) -> &'static str {
         let advice = why_not_founded(context);
         let Context { peers, out, clocks, .. } = context;
@@ -195,6 +196,7 @@ impl Founder {
             let timeout = || Error::new(wait.until.timeout(peers, &[]).kind, advice);
             (wait.deadline <= clocks.now).then(|| Err(timeout()))
         });
+        calls.reads.expire_local(clocks.now, out, |_| Error::not_accepted(advice));
         if context.now() >= self.began + context.election_timeout() {
             context.out.warn(context.now(), None, advice.to_owned());
         }
