@@ -243,7 +243,7 @@ typedef struct raftcore_state_machine {
     raftcore_finalizer_fn free_frozen;
     /// Commits the changes of a state machine that has its own durable storage. Only this function
     /// may make changes durable: after a crash, the stored state must not include any command
-    /// applied since the last commit.
+    /// applied since the last commit. Set both persist and persisted, or neither.
     raftcore_persist_fn persist;
     /// Reports which commands the state machine's own storage already contains. Each persist call
     /// receives a mark: bytes that record how far commands were applied. This callback outputs the

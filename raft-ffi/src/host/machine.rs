@@ -201,7 +201,7 @@ pub struct raftcore_state_machine {
     pub free_frozen: raftcore_finalizer_fn,
     /// Commits the changes of a state machine that has its own durable storage. Only this function
     /// may make changes durable: after a crash, the stored state must not include any command
-    /// applied since the last commit.
+    /// applied since the last commit. Set both persist and persisted, or neither.
     pub persist: raftcore_persist_fn,
     /// Reports which commands the state machine's own storage already contains. Each persist call
     /// receives a mark: bytes that record how far commands were applied. This callback outputs the
@@ -265,9 +265,9 @@ impl raftcore_state_machine {
     };
 }
 
-/// The value of `reserved` by which the C++ wrapper reports a class that inherits `persist` or
+/// The value of `reserved` by which the C++ wrapper reports a class that may inherit `persist` or
 /// `persisted`. It is private to this file and include/raftcore/machine_checks.hpp.
-const HALF_DURABLE: u32 = 0x4841_4c46;
+const MAY_BE_HALF_DURABLE: u32 = 0x4841_4c46;
 
 /// Adapts the program's C callbacks to the host's state machine trait.
 pub(super) struct Machine {
@@ -289,7 +289,7 @@ impl Machine {
         let table = unsafe { sized::read(table, "machine", raftcore_state_machine::EMPTY) }?;
         // From here on, dropping `machine` calls the finalizer, also on every error path.
         let machine = Self { table, has_freeze_failed: Cell::new(false) };
-        if table.reserved != HALF_DURABLE {
+        if table.reserved != MAY_BE_HALF_DURABLE {
             sized::reserved(table.reserved)?;
         }
         let makes_copies = table.freeze.is_some() || table.freeze_digest.is_some();
@@ -299,6 +299,7 @@ impl Machine {
             ("machine->save", table.save.is_none()),
             ("machine->restore", table.restore.is_none()),
             ("machine->save_frozen or free_frozen", makes_copies && !has_frozen_functions),
+            ("machine->persist", table.persisted.is_some() && table.persist.is_none()),
             ("machine->persisted", table.persist.is_some() && table.persisted.is_none()),
             ("machine->on_deadline", table.next_deadline.is_some() && table.on_deadline.is_none()),
         ];
@@ -542,7 +543,11 @@ impl StateMachine for Machine {
     }
 
     fn may_be_durable(&self) -> bool {
-        self.table.persist.is_some() && self.table.reserved != HALF_DURABLE
+        self.table.persist.is_some()
+    }
+
+    fn may_be_half_durable(&self) -> bool {
+        self.table.reserved == MAY_BE_HALF_DURABLE
     }
 }
 

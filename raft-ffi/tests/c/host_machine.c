@@ -249,6 +249,21 @@ static raftcore_host *on_demand(int *stubs)
     return host;
 }
 
+static void half_of_persist_is_refused(void)
+{
+    static struct durable durable;
+    static int stubs;
+    raftcore_host *host = on_demand(&stubs);
+    raftcore_group *group = NULL;
+    raftcore_state_machine machine = machine_of(&durable.list);
+    machine.persist = persist;
+    CHECK_STATUS(raftcore_group_open(host, 1, &machine, &group, &error), RAFTCORE_ERR_NULL);
+    machine.persist = NULL;
+    machine.persisted = persisted;
+    CHECK_STATUS(raftcore_group_open(host, 1, &machine, &group, &error), RAFTCORE_ERR_NULL);
+    OK(raftcore_host_close(host, &error));
+}
+
 static void stubs_need_no_save_and_cannot_rebuild_a_lost_database(void)
 {
     static struct durable durable, lost;
@@ -281,5 +296,6 @@ int main(void)
     frozen_copy_is_saved_instead_of_the_state();
     persisted_commands_are_not_applied_again();
     stubs_need_no_save_and_cannot_rebuild_a_lost_database();
+    half_of_persist_is_refused();
     return 0;
 }

@@ -158,6 +158,10 @@ impl StateMachine for Confined<Box<dyn StateMachine>> {
         self.get().may_be_durable()
     }
 
+    fn may_be_half_durable(&self) -> bool {
+        self.get().may_be_half_durable()
+    }
+
     fn run_read_function(&self, read: Box<dyn FnOnce() + Send>) {
         self.get().run_read_function(read);
     }

@@ -366,7 +366,8 @@ impl StateMachine for Observed {
     }
 
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
-        let stored = self.subject.machine_mut().persisted()?.filter(|_| !self.hides_mark);
+        let hides_mark = std::mem::take(&mut self.hides_mark);
+        let stored = self.subject.machine_mut().persisted()?.filter(|_| !hides_mark);
         let Some((index, mark)) = stored.as_deref().and_then(<[u8]>::split_first_chunk) else {
             return Ok(stored);
         };
@@ -428,6 +429,10 @@ impl StateMachine for Observed {
 
     fn may_be_durable(&self) -> bool {
         self.subject.machine().may_be_durable()
+    }
+
+    fn may_be_half_durable(&self) -> bool {
+        self.subject.machine().may_be_half_durable()
     }
 
     /// Not forwarded: `apply_many` passes on one command at a time, so each ends a proposal.

@@ -96,6 +96,9 @@ pub trait StateMachine: Send {
     /// calls this once at startup. The mark identifies a log position, and the host reapplies the
     /// commands after that position.
     ///
+    /// Implement both methods or neither. A durable state machine without this one is refused when
+    /// its group opens. With only this one, the member stops when `persist` is first due.
+    ///
     /// # Errors
     /// If this method returns an error, the member stops.
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
@@ -216,6 +219,13 @@ pub trait StateMachine: Send {
     #[doc(hidden)]
     fn may_be_durable(&self) -> bool {
         true
+    }
+
+    /// For language bindings: whether the binding cannot tell that the program has both `persist`
+    /// and `persisted`. The host then checks once that `persisted` returns the stored mark.
+    #[doc(hidden)]
+    fn may_be_half_durable(&self) -> bool {
+        false
     }
 
     /// Called in place of `on_version` if `restore` follows, so the state need not be converted.

@@ -283,38 +283,3 @@ fn restoring_a_backup_fills_the_empty_database_of_each_state_machine() {
         assert_eq!(database.lock().unwrap().0, " a b");
     }
 }
-
-/// A state machine that stores a mark, and does not implement `persisted`.
-struct Forgetful;
-
-impl StateMachine for Forgetful {
-    fn apply(&mut self, _: &[u8], _: At) -> Result<Vec<u8>, ApplyError> {
-        Ok(Vec::new())
-    }
-
-    fn save(&self, _: &mut dyn Write) -> io::Result<()> {
-        Ok(())
-    }
-
-    fn restore(&mut self, _: &mut dyn Read) -> io::Result<()> {
-        Ok(())
-    }
-
-    fn persist(&mut self, _: &[u8]) -> io::Result<bool> {
-        Ok(true)
-    }
-}
-
-#[test]
-fn only_half_of_the_pair_gets_a_warning() {
-    let cluster = Cluster::new(&[1]);
-    let host = Host::open(cluster.path(1), &cluster.founder_options(1)).unwrap();
-    let whole = Durable::on(&Database::default());
-    for (id, machine) in [(1, Box::new(whole) as Box<dyn StateMachine>), (2, Box::new(Forgetful))] {
-        let group = host.group(id, machine).unwrap();
-        group.propose("a").unwrap();
-        group.snapshot().unwrap();
-    }
-    cluster.wait_for_event("has `persist` but no `persisted`");
-    assert_eq!(cluster.told().iter().filter(|it| it.contains("`persisted`")).count(), 1);
-}

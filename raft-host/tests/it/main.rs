@@ -23,6 +23,7 @@ mod folders;
 mod founding;
 mod futures;
 mod groups;
+mod half_durable;
 mod health;
 mod interruptions;
 mod joining;

@@ -45,11 +45,13 @@ impl Group {
         let mut calls = Calls::new(Origin(context.random()));
         calls.waits.push(Wait { caller, deadline: Duration::MAX, until: Until::Restored });
         let machine = Machine::new(machine);
+        let stored = context.disk.folder.group(id.0);
+        let has_snapshot = stored.is_ok_and(|it| !it.snapshot().is_ok_and(|it| it.is_empty()));
         context.out.run(Work::Call {
             group: id,
             machine,
             versions: Versions::FIRST,
-            task: Task::Recall,
+            task: Task::Recall { has_snapshot },
         });
         let opening = Opening { calls, machine: None, members, is_admitted: false };
         Self::new(id, Phase::Opening(Box::new(opening)))

@@ -4,6 +4,7 @@
 
 pub(crate) mod apply;
 pub(crate) mod digest;
+mod durability;
 pub(crate) mod notes;
 mod program;
 pub(crate) mod read;
@@ -15,9 +16,10 @@ use raftcore_log::SnapshotReader;
 
 use super::failure::{Failure, guarded};
 use super::formats::FormatVersion;
-use crate::types::state_machine::{Frozen, RAN_DEFAULT, StateMachine};
+use crate::types::state_machine::{Frozen, StateMachine};
 use apply::Application;
 use digest::{Digested, Order};
+use durability::Durability;
 use program::Program;
 use read::ReadBatch;
 pub(crate) use save::{Save, Saved};
@@ -33,12 +35,9 @@ pub(crate) struct Machine {
     /// The result of the state machine's `persisted` method, kept until the member starts. `None`
     /// if the state machine has persisted nothing.
     pub(crate) stored_mark: Option<Box<Result<Vec<u8>, Failure>>>,
-    /// Whether `persisted` is the trait's default. `None` after the first `persist`.
-    lacks_persisted: Option<bool>,
+    durability: Durability,
     /// Whether the state machine has `persisted`, so that a start can continue from its database.
     pub(crate) may_be_durable: bool,
-    /// A warning about the state machine that has not been reported yet.
-    pub(crate) warning: Option<&'static str>,
 }
 
 /// The active versions of a group: the host's format version and the state machine version.
@@ -55,7 +54,10 @@ impl Versions {
 pub(crate) enum Task {
     /// Queries a state machine for its version, and for the `Mark` (host metadata) that it has
     /// persisted with its state.
-    Recall,
+    Recall {
+        /// Whether the folder has a snapshot of the group, or a stub.
+        has_snapshot: bool,
+    },
     Apply(Box<Application>),
     /// Runs reads. With a mark, it first calls `persist`.
     Read(ReadBatch, Option<Vec<u8>>),
@@ -145,7 +147,7 @@ impl Method {
 impl Task {
     pub(crate) const fn method(&self) -> Method {
         match self {
-            Self::Recall => Method::Persisted,
+            Self::Recall { .. } => Method::Persisted,
             Self::Apply(_) => Method::Apply,
             Self::Read(..) => Method::Read,
             Self::Persist { freezes: false, .. } => Method::Persist,
@@ -165,9 +167,8 @@ impl Machine {
             supported: 1,
             deadline: None,
             stored_mark: None,
-            lacks_persisted: None,
+            durability: Durability::default(),
             may_be_durable: false,
-            warning: None,
         }
     }
 
@@ -216,13 +217,8 @@ impl Machine {
 
     fn call(&mut self, task: Task) -> Result<Output, Failure> {
         let output = match task {
-            Task::Recall => {
-                self.supported = self.program.machine_version().max(1);
-                RAN_DEFAULT.set(false);
-                let mark = guarded(|| self.program.persisted()).and_then(|mark| Ok(mark?));
-                self.lacks_persisted = Some(RAN_DEFAULT.get());
-                self.may_be_durable = !RAN_DEFAULT.get() && self.program.may_be_durable();
-                self.stored_mark = mark.transpose().map(Box::new);
+            Task::Recall { has_snapshot } => {
+                self.recall(has_snapshot)?;
                 Output::Recalled
             }
             Task::Apply(mut application) => {
@@ -239,7 +235,7 @@ impl Machine {
                 if self.versions.machine > 1 {
                     self.tell_machine_version(false)?;
                 }
-                self.program.persist(&mark).map_err(Failure::NotRestored)?;
+                self.durability.persist(&mut **self.program, &mark, Failure::NotRestored)?;
                 Output::Restored
             }
             Task::Read(batch, mark) => {
@@ -273,20 +269,19 @@ impl Machine {
         Ok(output)
     }
 
+    fn recall(&mut self, has_snapshot: bool) -> Result<(), Failure> {
+        self.supported = self.program.machine_version().max(1);
+        let mark = self.durability.recall(&mut **self.program);
+        self.may_be_durable = !self.durability.lacks_persisted() && self.program.may_be_durable();
+        self.stored_mark = mark.transpose().map(Box::new);
+        // A snapshot needs no trial: it replaces the whole database, and `persist` follows.
+        if self.stored_mark.is_none() && !has_snapshot {
+            self.durability.try_out(&mut **self.program)?;
+        }
+        Ok(())
+    }
+
     fn persist(&mut self, mark: &[u8]) -> Result<bool, Failure> {
-        RAN_DEFAULT.set(false);
-        let persisted = self.program.persist(mark);
-        let is_durable = persisted.map_err(|error| Failure::MachineFailed(error.to_string()))?;
-        self.warning = match self.lacks_persisted.take() {
-            Some(true) if is_durable => Some(
-                "the state machine has `persist` but no `persisted`, so each start applies stored \
-                 commands again: implement `persisted`",
-            ),
-            Some(false) if RAN_DEFAULT.get() => {
-                Some("the state machine has `persisted` but no `persist`: implement `persist`")
-            }
-            _ => None,
-        };
-        Ok(is_durable)
+        self.durability.persist(&mut **self.program, mark, durability::failed)
     }
 }

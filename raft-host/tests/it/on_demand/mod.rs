@@ -132,11 +132,9 @@ impl StateMachine for Forgetful {
 }
 
 #[test]
-fn a_state_machine_without_persist_or_persisted_gets_whole_snapshots() {
-    let machines: [fn() -> Box<dyn StateMachine>; 2] = [
-        || Probe::boxed(&Arc::default()),
-        || Box::new(Forgetful(Probe::boxed(&Controls::durable()))),
-    ];
+fn a_state_machine_that_is_not_durable_gets_whole_snapshots() {
+    let machines: [fn() -> Box<dyn StateMachine>; 2] =
+        [|| Probe::boxed(&Arc::default()), || Box::new(Forgetful(Probe::boxed(&Arc::default())))];
     for machine in machines {
         let mut engines = Engines::founded_with(1, 1, on_demand);
         engines.stop(1);
