@@ -157,7 +157,7 @@ public:
     {
         if (raw() == nullptr) return error(RAFTCORE_ERR_NULL, "the host is closed");
         if (machine == nullptr) return error(RAFTCORE_ERR_NULL);
-        detail::check_durable_functions(*machine);
+        if (result<> fits = detail::check_durable_functions(*machine); !fits) return fits.error();
         auto adapter = std::make_unique<detail::machine_adapter>(machine);
         const raftcore_state_machine table = detail::table_for(*machine, adapter.get());
         // Give up ownership of the adapter: the C library frees it, even if opening the group
@@ -180,7 +180,8 @@ public:
         std::vector<raftcore_new_group> items(count);
         for (size_t i = 0; i < count; i++) {
             if (wanted[i].machine == nullptr) return error(RAFTCORE_ERR_NULL);
-            detail::check_durable_functions(*wanted[i].machine);
+            if (result<> fits = detail::check_durable_functions(*wanted[i].machine); !fits)
+                return fits.error();
             adapters[i] = std::make_unique<detail::machine_adapter>(wanted[i].machine);
             tables[i] = detail::table_for(*wanted[i].machine, adapters[i].get());
             members[i] = detail::addresses(wanted[i].members);

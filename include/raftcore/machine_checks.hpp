@@ -3,13 +3,12 @@
 #ifndef RAFTCORE_MACHINE_CHECKS_HPP
 #define RAFTCORE_MACHINE_CHECKS_HPP
 
+#include <raftcore/result.hpp>
 #include <raftcore/state_machine.hpp>
 
-#include <array>
 #include <cstring>
-#include <optional>
+#include <string>
 #include <type_traits>
-#include <utility>
 
 namespace raftcore::detail {
 
@@ -57,28 +56,6 @@ inline void warn_of_unpaired(const char *name, function_kind kind, const char *o
                  name, other);
 }
 
-/// Warns if the state machine overrides only one of `persist` and `persisted`.
-inline void warn_of_half(const char *name, function_kind kind, const char *other,
-                         function_kind other_kind) noexcept
-{
-    if (kind != function_kind::overriding || other_kind != function_kind::inherited) return;
-    std::fprintf(stderr,
-                 "raftcore: the state machine has %s but no %s, so each start applies stored "
-                 "commands again: override %s too\n",
-                 name, other, other);
-}
-
-inline void warn_of_half_durable(function_kind persist, function_kind persisted,
-                                 function_kind is_durable) noexcept
-{
-    warn_of_unpaired("persist", persist, "is_durable", is_durable);
-    warn_of_half("persist", persist, "persisted", persisted);
-    warn_of_half("persisted", persisted, "persist", persist);
-}
-
-/// What check_functions has just found on this thread, so that the opening does not repeat it.
-inline thread_local std::optional<std::array<function_kind, 3>> reported_kinds;
-
 // host::open_group gets only a pointer to the base class, and must not call a function merely to
 // see whether it is overridden. The default functions cannot report a missing override either: a
 // correct override may call them, and the host never calls `persist` if `is_durable` is missing.
@@ -117,40 +94,48 @@ function_kind kind_in(const state_machine &machine, Function state_machine::*fun
     return is_same ? function_kind::inherited : function_kind::overriding;
 }
 
-/// Warns if the class of `machine` has only some of the functions of a durable state machine.
-/// Groups of one class that are opened in a row get one warning. It misses a class in a shared
-/// library that has its own hidden copies of the default functions.
-inline void check_durable_functions(const state_machine &machine) noexcept
+/// Whether kind_in is right for `machine`. It is wrong for a class in a shared library that has its
+/// own hidden copies of the default functions.
+inline bool has_readable_table(const state_machine &machine) noexcept
 {
-    static std::atomic<const char *> last_table{nullptr};
-    const auto reported = std::exchange(reported_kinds, std::nullopt);
-    if (!has_plain_tables || last_table.exchange(address_at(&machine)) == address_at(&machine))
-        return;
-    const function_kind persist = kind_in(machine, &state_machine::persist);
-    const function_kind persisted = kind_in(machine, &state_machine::persisted);
-    const function_kind is_durable = kind_in(machine, &state_machine::is_durable);
-    if (reported != std::array{persist, persisted, is_durable})
-        warn_of_half_durable(persist, persisted, is_durable);
-    if (persist == function_kind::inherited && persisted == persist && machine.is_durable())
-        std::fputs("raftcore: the state machine says that it is durable, but has no persist and "
-                   "no persisted: override both\n",
-                   stderr);
+    return has_plain_tables &&
+           kind_in(machine, &state_machine::raftcore_never_overridden) == function_kind::inherited;
 }
 
-/// The value of raftcore_state_machine::reserved that reports an inherited `persist` or
-/// `persisted`. It is private to this file and raft-ffi/src/host/machine.rs.
-inline constexpr uint32_t half_durable = 0x48414c46;
+/// Refuses a class that has only some of the functions of a durable state machine. If its own
+/// `is_durable` returns false, it needs none of them.
+inline result<> check_durable_functions(const state_machine &machine)
+{
+    if (!has_readable_table(machine)) return {};
+    const auto has = [&](auto function) {
+        return kind_in(machine, function) == function_kind::overriding;
+    };
+    const bool has_persist = has(&state_machine::persist);
+    const bool has_persisted = has(&state_machine::persisted);
+    const bool has_is_durable = has(&state_machine::is_durable);
+    if (has_is_durable ? !machine.is_durable() : !has_persist && !has_persisted) return {};
+    std::string missing;
+    if (!has_is_durable) missing += ", is_durable";
+    if (!has_persist) missing += ", persist";
+    if (!has_persisted) missing += ", persisted";
+    if (missing.empty()) return {};
+    return error(RAFTCORE_ERR_MISUSE,
+                 "the state machine is only partly durable, so a start could apply stored "
+                 "commands again: override " + missing.substr(2) +
+                     ". If it has run like this, move its database aside: the host rebuilds it");
+}
 
-/// Returns the callbacks with which a host runs `machine`. No start can continue from the database
-/// of a class that inherits `persist` or `persisted`, so the host must keep whole snapshots of it.
-/// This finds the same classes as check_durable_functions.
+/// The value of raftcore_state_machine::reserved for a class that may inherit `persist` or
+/// `persisted`. It is private to this file and raft-ffi/src/host/machine.rs.
+inline constexpr uint32_t may_be_half_durable = 0x48414c46;
+
+/// Returns the callbacks with which a host runs `machine`. Where check_durable_functions cannot
+/// judge the class, the host checks once that `persisted` returns the mark of a `persist`.
 inline raftcore_state_machine table_for(const state_machine &machine, machine_adapter *adapter)
 {
     raftcore_state_machine table = machine_adapter::table(adapter);
-    if (has_plain_tables && table.persist != nullptr &&
-        (kind_in(machine, &state_machine::persist) == function_kind::inherited ||
-         kind_in(machine, &state_machine::persisted) == function_kind::inherited))
-        table.reserved = half_durable;
+    if (table.persist != nullptr && !has_readable_table(machine))
+        table.reserved = may_be_half_durable;
     return table;
 }
 
@@ -178,8 +163,7 @@ template <class Machine> void check_functions() noexcept
     RAFTCORE_CHECK_FUNCTION(state_digest);
     RAFTCORE_CHECK_FUNCTION(freeze_digest);
     warn_of_unpaired("on_deadline", on_deadline, "next_deadline", next_deadline);
-    warn_of_half_durable(persist, persisted, is_durable);
-    reported_kinds = std::array{persist, persisted, is_durable};
+    if (!has_plain_tables) warn_of_unpaired("persist", persist, "is_durable", is_durable);
 }
 
 #undef RAFTCORE_CHECK_FUNCTION

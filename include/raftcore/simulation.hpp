@@ -40,6 +40,7 @@ public:
         kept->digest = std::move(options.digest);
         const raftcore_simulation_options *given = &raw;
         result<handle> made = detail::make<raftcore_simulation_create, handle>(given);
+        if (!kept->checked) return kept->checked.error();
         if (!made) return made.error();
         return simulation(std::move(kept), std::move(*made));
     }
@@ -101,6 +102,8 @@ private:
         std::function<std::string(const Machine &)> digest;
         std::map<uint64_t, std::weak_ptr<const Machine>> machines;
         raftcore_state_machine table{};
+        /// Whether the last state machine was accepted.
+        result<> checked;
     };
     /// A machine_adapter that also holds the state machine's digest function. The callbacks receive
     /// a pointer to the machine_adapter base class as their user_data, so `from` must cast through
@@ -131,10 +134,11 @@ private:
             const std::shared_ptr<Machine> machine = self.make(id);
             if (machine == nullptr) return;
             detail::check_functions<Machine>();
-            detail::check_durable_functions(*machine);
+            self.checked = detail::check_durable_functions(*machine);
+            if (!self.checked) return;
             detail::claim(*machine, 1);
             self.machines[id] = machine;
-            self.table = detail::machine_adapter::table(new adapter(machine, self));
+            self.table = detail::table_for(*machine, new adapter(machine, self));
             self.table.finalizer = [](void *done) noexcept { delete adapter::from(done); };
             table = &self.table;
         });

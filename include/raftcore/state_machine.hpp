@@ -68,6 +68,7 @@ struct use_mark {
     std::atomic<bool> is_set{false};
 };
 inline void claim(state_machine &machine, uint64_t group) noexcept;
+inline bool has_readable_table(const state_machine &machine) noexcept;
 
 /// Runs application code, and passes the message of any exception to `report`.
 template <class Act, class Report>
@@ -129,7 +130,8 @@ public:
     /// Writes the whole state, for a snapshot. Snapshot streams have the global locale, which can
     /// differ between members: imbue `std::locale::classic()` before `<<` or `>>` of a number.
     virtual void save(std::ostream &out) const = 0;
-    /// Replaces the whole state by one that was saved, on this member or another.
+    /// Replaces the whole state by one that was saved, on this member or another. This member stops
+    /// if `in` is then bad, or has failed before its end.
     virtual void restore(std::istream &in) = 0;
 
     /// Captures a point-in-time copy of the state, and returns a function that writes the copy in
@@ -148,7 +150,7 @@ public:
     virtual void on_deadline([[maybe_unused]] position at) {}
 
     /// Whether the state machine has its own durable storage, and implements `persist` and
-    /// `persisted`.
+    /// `persisted`. A class that overrides only some of the three is refused.
     virtual bool is_durable() const { return false; }
     /// Makes all applied commands durable, together with `mark` (the host's record of how far it
     /// has applied), in one transaction.
@@ -181,6 +183,8 @@ public:
 
 private:
     friend void detail::claim(state_machine &, uint64_t) noexcept;
+    friend bool detail::has_readable_table(const state_machine &) noexcept;
+    virtual void raftcore_never_overridden() const {}
     detail::use_mark raftcore_use_;
 };
 
@@ -387,6 +391,10 @@ private:
             input_buffer buffer(from);
             std::istream in(&buffer);
             of(it).restore(in);
+            // A loop that reads until the end fails there, and is correct.
+            if (in.bad() || (in.fail() && !in.eof()))
+                fail("it left its stream failed before the snapshot's end: let it read all that "
+                     "`save` wrote, in the same locale");
         });
     }
     template <writer (state_machine::*take)() const, bool is_buffered>

@@ -471,7 +471,6 @@ template <class Act> static std::string warnings_of(Act act)
 struct mistaken : list {
     uint32_t machine_version() { return 2; } // Missing `const`: overrides nothing.
     std::function<void(std::ostream &)> freeze_digest() { return {}; }
-    void persist(std::string_view) noexcept override {}
 };
 #pragma GCC diagnostic pop
 
@@ -492,46 +491,39 @@ static void misdeclared_state_machine_gets_a_warning(const temporary &root)
     });
     CHECK(said.find("machine_version is ignored") != std::string::npos);
     CHECK(said.find("freeze_digest is ignored") != std::string::npos);
-    CHECK(said.find("persist is never called: override is_durable") != std::string::npos);
-    CHECK(said.find("has persist but no persisted") != std::string::npos);
 }
 
-struct with_persist : virtual list {
-    void persist(std::string_view) override {}
+/// Saves a list's lines, and reads them with a function.
+struct parsing : list {
+    explicit parsing(void (*with)(std::istream &)) : parse(with) {}
+    void restore(std::istream &in) override { parse(in); }
+    void (*parse)(std::istream &);
 };
-struct with_persisted : virtual list {
-    std::string persisted() override { return {}; }
-};
-struct with_is_durable : virtual list {
-    bool is_durable() const override { return true; }
-};
-template <class... Parts> struct made_of : Parts... {};
 
-static void half_durable_state_machine_gets_a_warning_in_each_way_of_opening(const temporary &root)
+static void a_restore_that_leaves_its_stream_failed_stops_the_member(const temporary &root)
 {
-    raftcore::host_options options = alone();
-    options.on_event = [](const raftcore_event &) {};
-    host all = host::open(root / "half", options).value();
-    using whole = made_of<with_persist, with_persisted, with_is_durable>;
-    uint64_t id = 0;
-    const auto warns = [&](auto make, const char *text) {
-        const std::string one = warnings_of([&] { OK(all.open_group(++id, make())); });
-        CHECK(warnings_of([&] { OK(all.open_group(++id, std::make_shared<whole>())); }).empty());
-        const std::string many = warnings_of([&] {
-            OK(all.open_groups({{id + 1, make()}, {id + 2, make()}}));
-        });
-        id += 2;
-        return one.find(text) != std::string::npos && many == one;
+    host all = host::open(root / "parsed", alone()).value();
+    group jobs = all.open_group(1, std::make_shared<list>()).value();
+    for (const char *line : {"1", "two", "3"}) OK(jobs.propose(line));
+    OK(jobs.snapshot());
+    OK(all.close());
+    const auto failure_of = [&](void (*parse)(std::istream &)) -> std::string {
+        host again = host::open(root / "parsed", alone()).value();
+        const raftcore::result<group> opened = again.open_group(1, std::make_shared<parsing>(parse));
+        return opened ? "" : opened.error().message();
     };
-    CHECK(warns([] { return std::make_shared<with_persist>(); }, "persist is never called"));
-    CHECK(warns([] { return std::make_shared<with_persisted>(); }, "persisted but no persist,"));
-    CHECK(warns([] { return std::make_shared<with_is_durable>(); }, "no persist and no persisted"));
-    CHECK(warns([] { return std::make_shared<made_of<with_persist, with_persisted>>(); },
-                "override is_durable"));
-    CHECK(warns([] { return std::make_shared<made_of<with_persist, with_is_durable>>(); },
-                "persist but no persisted"));
-    CHECK(warns([] { return std::make_shared<made_of<with_persisted, with_is_durable>>(); },
-                "persisted but no persist,"));
+    const auto numbers = [](std::istream &in) {
+        for (int number = 0; in >> number;) {}
+    };
+    const auto words = [](std::istream &in) {
+        for (std::string word; in >> word;) {}
+    };
+    const auto breaking = [](std::istream &in) { in.setstate(in.badbit | in.eofbit); };
+    CHECK(failure_of(numbers).contains("failed before the snapshot's end"));
+    CHECK(failure_of(breaking).contains("failed before the snapshot's end"));
+    CHECK(failure_of(words).empty());
+    all = host::open(root / "parsed", alone()).value();
+    CHECK(all.open_group(1, std::make_shared<list>()).value().read().value() == "1\ntwo\n3\n");
 }
 
 /// A correct state machine that is durable only if it has a database. Its overrides call the
@@ -598,7 +590,7 @@ int main()
     the_failed_command_of_a_batch_is_named(root);
     long_failure_reason_is_not_truncated(root);
     misdeclared_state_machine_gets_a_warning(root);
-    half_durable_state_machine_gets_a_warning_in_each_way_of_opening(root);
+    a_restore_that_leaves_its_stream_failed_stops_the_member(root);
     overrides_that_call_the_defaults_get_no_warning_and_no_extra_call(root);
     stop_signal_wait_with_max_timeout_does_not_overflow();
 #ifndef RAFTCORE_NO_EXCEPTIONS

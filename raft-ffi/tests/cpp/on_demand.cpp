@@ -1,5 +1,7 @@
-// Tests the option snapshots_on_demand with durable state machines, whole and incomplete.
+// Tests durable state machines, whole and incomplete, and the option snapshots_on_demand.
 #include "host.hpp"
+
+#include <algorithm>
 
 /// Says that it is durable, but inherits `persist` and `persisted`.
 struct claiming : list {
@@ -51,29 +53,110 @@ static void stubs_need_no_save_and_cannot_rebuild_a_lost_database(bool opens_man
     const temporary root;
     const auto machine = std::make_shared<durable>();
     CHECK(gets_stubs(root / "data", machine, opens_many));
-    CHECK(machine->saves == 0 && machine->recalls == 1);
+    CHECK(machine->saves == 0 && machine->recalls == (raftcore::detail::has_plain_tables ? 1 : 2));
     host all = host::open(root / "data", on_demand()).value();
     const raftcore::result<group> lost = all.open_group(1, std::make_shared<durable>());
     CHECK(!lost && std::strstr(lost.error().message(), "empty or too old") != nullptr);
 }
 
-template <class Half> static void half_durable_state_machine_gets_whole_snapshots(bool opens_many)
+struct without_is_durable : list {
+    void persist(std::string_view) override {}
+    std::string persisted() override { return {}; }
+};
+
+/// Its own `is_durable` says that it needs no `persisted`.
+struct switched_off : list {
+    bool is_durable() const override { return false; }
+    void persist(std::string_view) override {}
+};
+
+template <class Half> static void is_refused_in_each_way_of_opening(const char *cure)
 {
     const temporary root;
-    const auto machine = std::make_shared<Half>(), restarted = std::make_shared<Half>();
-    CHECK(!gets_stubs(root / "data", machine, opens_many));
-    CHECK(machine->saves > 0 && machine->recalls <= 1);
+    host all = host::open(root / "data", alone()).value();
+    const auto make = [](uint64_t) { return std::make_shared<Half>(); };
+    const auto is_refusal = [&](const auto &opened) {
+        return !opened && opened.error().status() == RAFTCORE_ERR_MISUSE &&
+               std::strstr(opened.error().message(), cure) != nullptr;
+    };
+    CHECK(is_refusal(all.open_group(1, make(1))));
+    CHECK(is_refusal(all.open_groups({{1, std::make_shared<durable>()}, {2, make(2)}})));
+    CHECK(is_refusal(raftcore::simulation<Half>::create({/* seed */ 7}, make)));
+    OK(all.open_groups({{1, std::make_shared<durable>()}, {2, std::make_shared<switched_off>()}}));
+}
+
+/// A class whose virtual table tells nothing, as with MSVC or in a shared library.
+template <class Base> struct opaque : Base {
+    void raftcore_never_overridden() const override { std::abort(); }
+};
+
+template <class Half> static void opaque_half_is_refused_at_its_first_start()
+{
+    const temporary root;
     host all = host::open(root / "data", on_demand()).value();
-    CHECK(all.open_group(1, restarted).value().read("").value() == machine->text);
+    const raftcore::result<group> opened = all.open_group(1, std::make_shared<opaque<Half>>());
+    CHECK(!opened && std::strstr(opened.error().message(), "implement both") != nullptr);
+}
+
+static void opaque_class_that_loses_persist_stops_before_its_first_stub()
+{
+    const temporary root;
+    const auto first = std::make_shared<opaque<durable>>();
+    CHECK(gets_stubs(root / "data", first, false));
+    CHECK(first->saves == 0 && first->recalls == 2);
+    const auto on_database = [&](auto machine) {
+        machine->mark = first->mark;
+        machine->text = first->text;
+        return machine;
+    };
+
+    host all = host::open(root / "data", on_demand()).value();
+    group jobs = all.open_group(1, on_database(std::make_shared<opaque<with_persisted>>())).value();
+    std::string acknowledged = first->text;
+    wait_until([&] {
+        const raftcore::answer got = jobs.propose("job");
+        if (got) acknowledged += "job\n";
+        return !got;
+    });
+    CHECK(std::strstr(jobs.propose("job").error().message(), "implement both") != nullptr);
+    OK(all.close());
+
+    all = host::open(root / "data", on_demand()).value();
+    jobs = all.open_group(1, on_database(std::make_shared<opaque<durable>>())).value();
+    CHECK(jobs.read("").value().starts_with(acknowledged));
+}
+
+static void opaque_class_passes_the_test_kit()
+{
+    struct stored : opaque<claiming> {
+        explicit stored(std::pair<std::string, std::string> &in) : database(in) {}
+        void persist(std::string_view now) override { database = {std::string(now), text}; }
+        std::string persisted() override
+        {
+            text = database.second;
+            commands = static_cast<int>(std::ranges::count(text, '\n'));
+            return database.first;
+        }
+        std::pair<std::string, std::string> &database;
+    };
+    std::pair<std::string, std::string> databases[4];
+    const auto make = [&](uint64_t id) { return std::make_shared<stored>(databases[id]); };
+    auto simulation = raftcore::simulation<stored>::create({/* seed */ 7}, make).value();
+    OK(simulation.run(30, [](group &jobs, uint64_t) { jobs.propose("job").ignore(); }));
 }
 
 int main()
 {
-    for (const bool opens_many : {false, true}) {
+    for (const bool opens_many : {false, true})
         stubs_need_no_save_and_cannot_rebuild_a_lost_database(opens_many);
-        if (!raftcore::detail::has_plain_tables) continue;
-        half_durable_state_machine_gets_whole_snapshots<claiming>(opens_many);
-        half_durable_state_machine_gets_whole_snapshots<with_persist>(opens_many);
-        half_durable_state_machine_gets_whole_snapshots<with_persisted>(opens_many);
-    }
+    opaque_half_is_refused_at_its_first_start<claiming>();
+    opaque_half_is_refused_at_its_first_start<with_persist>();
+    opaque_half_is_refused_at_its_first_start<with_persisted>();
+    opaque_class_that_loses_persist_stops_before_its_first_stub();
+    opaque_class_passes_the_test_kit();
+    if (!raftcore::detail::has_plain_tables) return 0;
+    is_refused_in_each_way_of_opening<claiming>("override persist, persisted.");
+    is_refused_in_each_way_of_opening<with_persist>("override persisted.");
+    is_refused_in_each_way_of_opening<with_persisted>("override persist.");
+    is_refused_in_each_way_of_opening<without_is_durable>("override is_durable.");
 }
