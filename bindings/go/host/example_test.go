@@ -8,7 +8,6 @@ import (
 	"log"
 	"math/rand/v2"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -38,7 +37,7 @@ func (l *lease) Apply(command acquire, at host.At) (token, error) {
 	if l.Holder != command.Holder && at.Time.Before(l.Until) {
 		return token{}, host.Rejection("held by " + l.Holder)
 	}
-	*l = lease{command.Holder, at.Time.UTC().Add(command.For)}
+	*l = lease{command.Holder, at.Time.Add(command.For)}
 	return token{at.Term, at.Index}, nil
 }
 
@@ -58,19 +57,6 @@ func TestTheLeaseAgreesUnderFaults(t *testing.T) {
 	}
 	if err := simulation.Run(40, client); err != nil {
 		t.Fatal(err)
-	}
-}
-
-func TestTheLeaseSavesTheSameBytesInEveryTimeZone(t *testing.T) {
-	saved := func(zone *time.Location) string {
-		var state lease
-		var text strings.Builder
-		_, _ = state.Apply(acquire{"ada", time.Hour}, host.At{Time: time.Unix(1, 0).In(zone)})
-		_ = state.Save(&text)
-		return text.String()
-	}
-	if here, there := saved(time.UTC), saved(time.FixedZone("east", 3600)); here != there {
-		t.Errorf("%s differs from %s", here, there)
 	}
 }
 

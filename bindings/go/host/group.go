@@ -37,8 +37,8 @@ type NewGroup struct {
 // state is restored, but does not wait for a leader.
 //
 // Pass a new state machine each time a group is opened, because the host applies the group's log to
-// the state machine. The host logs a warning if the state machine was passed to any group before,
-// even to one that is now closed.
+// the state machine. One that was passed to any group before, even to one that is now closed, is
+// refused with [ErrMisuse], unless that opening failed before it changed the state.
 func (h *Host) Group(id uint64, machine StateMachine) (*Group, error) {
 	groups, err := h.Groups(NewGroup{ID: id, Machine: machine})
 	if err != nil {
@@ -49,26 +49,37 @@ func (h *Host) Group(id uint64, machine StateMachine) (*Group, error) {
 
 // Groups opens several groups and returns them in the order given. Either all are opened or none.
 // The groups share their disk syncs, so this is much faster than calling [Host.Group] for each.
-func (h *Host) Groups(groups ...NewGroup) ([]*Group, error) {
+func (h *Host) Groups(groups ...NewGroup) (opened []*Group, err error) {
+	var claimed []*usage
+	defer func() {
+		if opened == nil {
+			for _, use := range claimed {
+				use.release()
+			}
+		}
+	}()
 	list := make([]capi.NewGroup, len(groups))
 	for i, group := range groups {
 		if group.Machine == nil {
 			return nil, misuse(fmt.Sprintf("the state machine is nil in group %d", group.ID))
 		}
-		list[i] = capi.NewGroup{
-			ID: group.ID, Machine: adapter{group.Machine, h.logger}, Members: group.Members}
+		machine, err := h.inspector.admit(group.ID, group.Machine)
+		if err != nil {
+			return nil, err
+		}
+		claimed = append(claimed, machine.usage)
+		list[i] = capi.NewGroup{ID: group.ID, Machine: machine, Members: group.Members}
 	}
 	handles, err := h.host.Open(list)
 	if err != nil {
 		return nil, translate(err)
 	}
-	opened := make([]*Group, len(groups))
+	opened = make([]*Group, len(groups))
 	for i, group := range groups {
 		opened[i] = &Group{host: h.host, group: handles[i]}
 		if _, ok := programOf(group.Machine).(Querier); !ok {
 			opened[i].noQuerier = &queryWarning{logger: h.logger, group: group.ID}
 		}
-		h.inspector.inspect(group.ID, group.Machine)
 	}
 	return opened, nil
 }

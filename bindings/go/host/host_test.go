@@ -313,6 +313,7 @@ func (d *durable) Persisted() ([]byte, error) { return d.mark, nil }
 func TestRestartDoesNotReapplyCommandsToADurableStateMachine(t *testing.T) {
 	path, machine := t.TempDir(), &durable{}
 	for start := range 2 {
+		machine = &durable{list: list{lines: machine.lines}, mark: machine.mark}
 		h, group := open(t, path, alone(), machine)
 		propose(t, group, "a", fmt.Sprint(start))
 		_ = h.Close()

@@ -20,8 +20,8 @@ import (
 // groups can run concurrently. Inside these methods, calls on the host fail with [ErrMisuse],
 // except calls that return a [Pending]. A panic counts as an error, and is logged with its stack. A
 // state machine may also implement [Querier], [Batcher], [Freezer], [Durable], [Timed],
-// [Versioned], [Digester] and [DigestFreezer]. The host logs a warning if it ignores such an
-// optional method because of a wrong signature or receiver.
+// [Versioned], [Digester] and [DigestFreezer]. A group does not open with half of Durable, Timed or
+// Versioned, or with a wrong signature or receiver in them. The others then get a warning.
 //
 // State machine methods run on the host's threads, where [runtime.Goexit] ends the whole process.
 // So a test must not call t.Fatal, t.FailNow or t.Skip in these methods: use t.Error, or return an
@@ -44,8 +44,7 @@ type StateMachine interface {
 type At struct {
 	// Index is the number of the command, counted from one.
 	Index uint64
-	// Time is when the leader accepted the command. It never decreases. Its location is this host's
-	// time zone, so call UTC before storing or formatting it.
+	// Time is when the leader accepted the command. It never decreases, and is in UTC.
 	Time time.Time
 	// Term is the Raft term of the command's log entry. A restore or a recovery from a lost quorum
 	// reuses indexes, but the pair of Term and Index always rises: use it as a fencing token.
@@ -166,6 +165,7 @@ type DigestFreezer interface {
 type adapter struct {
 	StateMachine
 	logger *slog.Logger
+	usage  *usage
 }
 
 func (a adapter) Logger() *slog.Logger { return a.logger }
@@ -182,11 +182,17 @@ func programOf(machine StateMachine) any {
 func (a adapter) program() any { return programOf(a.StateMachine) }
 
 func (a adapter) Apply(commands []capi.Command, applied []capi.Applied) error {
+	a.usage.change()
 	if batcher, ok := a.StateMachine.(Batcher); ok {
 		return a.applyMany(batcher, commands, applied)
 	}
 	a.applyEach(commands, applied)
 	return nil
+}
+
+func (a adapter) Restore(from io.Reader) error {
+	a.usage.change()
+	return a.StateMachine.Restore(from)
 }
 
 // shortAnswerBytes limits the buffer into which applyEach copies the results of a batch: it
@@ -272,7 +278,7 @@ func firstUnset(results []Result, marks []byte) int {
 }
 
 func atOf(command capi.Command) At {
-	accepted := time.UnixMicro(int64(command.TimeMicros))
+	accepted := time.UnixMicro(int64(command.TimeMicros)).UTC()
 	return At{Index: command.Index, Time: accepted, Term: command.Term}
 }
 
@@ -333,6 +339,7 @@ func (a adapter) HasTimers() bool {
 func (a adapter) NextDeadline() uint64 { return deadlineMicros(a.program().(Timed).NextDeadline()) }
 
 func (a adapter) OnDeadline(at capi.Command) error {
+	a.usage.change()
 	return a.program().(Timed).OnDeadline(atOf(at))
 }
 
@@ -345,6 +352,7 @@ func (a adapter) MachineVersion() uint32 {
 
 func (a adapter) OnVersion(version uint32) error {
 	if versioned, ok := a.program().(Versioned); ok {
+		a.usage.change()
 		return versioned.OnVersion(version)
 	}
 	return nil

@@ -1,48 +1,60 @@
 package host
 
-// This file warns about two mistakes that compile: a wrongly declared optional method, and a state
-// machine object that is reused. Neither is an error, because a method can have the name of an
-// optional method by chance, and a reused object may be stateless.
+// This file finds optional methods that compile, but that the host would ignore. That is an error
+// where it gives wrong results, and otherwise a warning.
 
 import (
 	"fmt"
 	"log/slog"
 	"reflect"
-	"runtime"
+	"slices"
 	"strings"
 	"sync"
-	"weak"
+	"time"
 )
 
-// inspector checks the state machines of one host or simulation for mistakes. It logs a warning if
-// the host will ignore one of their optional methods, or if a state machine object is reused.
+// inspector checks the state machines of one host or simulation for mistakes.
 type inspector struct {
 	logger *slog.Logger
-	// seen is the set of state machine types whose methods were already checked.
+	// seen is the set of state machine types whose methods were accepted.
 	seen sync.Map
 }
 
-// inspect warns about likely mistakes in the state machine of a newly opened group: methods that
-// the host will ignore, and a state machine that was already given to a group.
-func (i *inspector) inspect(group uint64, machine StateMachine) {
+// admit checks the state machine of a group that is about to open, and claims it for that group.
+func (i *inspector) admit(group uint64, machine StateMachine) (adapter, error) {
 	program := programOf(machine)
-	if _, wasSeen := i.seen.LoadOrStore(reflect.TypeOf(program), true); !wasSeen {
-		for _, text := range ignoredMethods(machine) {
+	if _, wasSeen := i.seen.Load(reflect.TypeOf(program)); !wasSeen {
+		warnings, refusals := ignoredMethods(machine)
+		if refusals != nil {
+			text := strings.Join(refusals, "; ")
+			return adapter{}, misuse(fmt.Sprintf("group %d: %s", group, text))
+		}
+		i.seen.Store(reflect.TypeOf(program), true)
+		for _, text := range warnings {
 			i.logger.Warn(text, "group", group)
 		}
 	}
-	if !claim(reflect.ValueOf(program)) {
-		i.logger.Warn(fmt.Sprintf("this %T was given to a group before, so commands may be "+
-			"applied to it twice: create a new state machine each time you open a "+
-			"group", program), "group", group)
+	use := usageOf(reflect.ValueOf(program))
+	if !use.claim() {
+		return adapter{}, misuse(fmt.Sprintf("group %d: this %T was given to a group before, so "+
+			"commands would be applied to it twice: create a new state machine each time you "+
+			"open a group", group, program))
 	}
+	return adapter{machine, i.logger, use}, nil
 }
 
-// optional lists the optional interfaces that a state machine may implement.
-var optional = []struct {
+// optionalInterface is an interface that a state machine may implement.
+type optionalInterface struct {
 	kind    reflect.Type
 	methods []string
-}{
+}
+
+// essential lists the optional interfaces whose absence changes a state machine's results.
+var essential = []reflect.Type{
+	reflect.TypeFor[Durable](), reflect.TypeFor[Timed](), reflect.TypeFor[Versioned](),
+}
+
+var optional = []optionalInterface{
 	{reflect.TypeFor[Querier](), []string{"Query([]byte) []byte"}},
 	{reflect.TypeFor[Batcher](), []string{"ApplyMany([]host.Command, []host.Result) error"}},
 	{reflect.TypeFor[Freezer](), []string{"Freeze() func(io.Writer) error"}},
@@ -54,11 +66,36 @@ var optional = []struct {
 	{reflect.TypeFor[CodecChooser](), []string{"Codec() host.Codec"}},
 }
 
-// addOptionalNames records which optional methods a type has, by name only. Each MethodByName call
-// takes a constant, because a variable name would make the linker keep every exported method of the
-// whole program.
-func addOptionalNames(names map[string]bool, t reflect.Type) {
-	add := func(method reflect.Method, isThere bool) { names[method.Name] = isThere }
+// subjects has the first parameter of each method of an essential interface, or else its first
+// result. A method with another subject has its name by chance.
+var subjects = map[string]reflect.Type{
+	"Persist": reflect.TypeFor[[]byte](), "Persisted": reflect.TypeFor[[]byte](),
+	"NextDeadline": reflect.TypeFor[time.Time](), "OnDeadline": reflect.TypeFor[At](),
+	"MachineVersion": reflect.TypeFor[uint32](), "OnVersion": reflect.TypeFor[uint32](),
+}
+
+// isMeant reports whether these methods are an attempt to implement the interface: they have all
+// its names, or one of them resembles its method.
+func (o optionalInterface) isMeant(found []reflect.Method) bool {
+	resembles := func(method reflect.Method) bool {
+		// The first parameter is the receiver.
+		if method.Type.NumIn() > 1 {
+			return method.Type.In(1) == subjects[method.Name]
+		}
+		return method.Type.NumOut() > 0 && method.Type.Out(0) == subjects[method.Name]
+	}
+	return len(found) == len(o.methods) || slices.ContainsFunc(found, resembles)
+}
+
+// addOptionalMethods records the methods of a type that have the name of an optional method. Each
+// MethodByName call takes a constant, because a variable name would make the linker keep every
+// exported method of the whole program.
+func addOptionalMethods(methods map[string]reflect.Method, t reflect.Type) {
+	add := func(method reflect.Method, isThere bool) {
+		if isThere {
+			methods[method.Name] = method
+		}
+	}
 	add(t.MethodByName("Query"))
 	add(t.MethodByName("ApplyMany"))
 	add(t.MethodByName("Freeze"))
@@ -73,18 +110,18 @@ func addOptionalNames(names map[string]bool, t reflect.Type) {
 	add(t.MethodByName("Codec"))
 }
 
-// ignoredMethods returns warnings for each optional interface that a state machine only partly
-// implements.
-func ignoredMethods(machine StateMachine) (warnings []string) {
-	t, names := reflect.TypeOf(programOf(machine)), map[string]bool{}
-	addOptionalNames(names, t)
-	addOptionalNames(names, reflect.PointerTo(t))
+// ignoredMethods describes each optional interface that a state machine only partly implements.
+func ignoredMethods(machine StateMachine) (warnings, refusals []string) {
+	t, methods := reflect.TypeOf(programOf(machine)), map[string]reflect.Method{}
+	addOptionalMethods(methods, t)
+	addOptionalMethods(methods, reflect.PointerTo(t))
 	isTyped := t != reflect.TypeOf(machine)
 	for _, one := range optional {
-		var found []string
-		for _, method := range one.methods {
-			if name, _, _ := strings.Cut(method, "("); names[name] {
-				found = append(found, name)
+		var found []reflect.Method
+		for _, signature := range one.methods {
+			name, _, _ := strings.Cut(signature, "(")
+			if method, isThere := methods[name]; isThere {
+				found = append(found, method)
 			}
 		}
 		reason := fmt.Sprintf("%v does not implement %v: ", t, one.kind)
@@ -100,45 +137,13 @@ func ignoredMethods(machine StateMachine) (warnings []string) {
 		default:
 			reason += "give it " + strings.Join(one.methods, " and ")
 		}
-		for _, name := range found {
-			warnings = append(warnings, name+" is ignored, because "+reason)
+		if slices.Contains(essential, one.kind) && one.isMeant(found) {
+			refusals = append(refusals, reason+", or rename methods that have another purpose")
+			continue
+		}
+		for _, method := range found {
+			warnings = append(warnings, method.Name+" is ignored, because "+reason)
 		}
 	}
-	return warnings
-}
-
-// identity identifies an object without keeping it alive. It includes the type, because a struct
-// has the same address as its first field.
-type identity struct {
-	address weak.Pointer[byte]
-	kind    reflect.Type
-}
-
-// used holds the identity of every state machine that was ever passed to a group in this process.
-var used sync.Map
-
-// claim records a state machine as used, and reports whether this is its first use. State machines
-// are identified by address. For one that has no address or has size zero, claim always returns
-// true.
-func claim(machine reflect.Value) (isNew bool) {
-	switch kind := machine.Kind(); {
-	case kind == reflect.Struct && machine.NumField() == 1 && machine.Type().Field(0).Anonymous:
-		return claim(machine.Field(0))
-	case kind == reflect.Interface:
-		return claim(machine.Elem())
-	case kind == reflect.Map, kind == reflect.Pointer && machine.Type().Elem().Size() > 0:
-	default:
-		return true
-	}
-	defer func() { isNew = recover() != nil || isNew }()
-	address := (*byte)(machine.UnsafePointer())
-	// weak.Make would end the process if the address is nil or is not managed by Go. So test the
-	// address with AddCleanup first, which raises a recoverable panic in these cases.
-	runtime.AddCleanup(address, func(struct{}) {}, struct{}{}).Stop()
-	key := identity{weak.Make(address), machine.Type()}
-	_, wasUsed := used.LoadOrStore(key, true)
-	if !wasUsed {
-		runtime.AddCleanup(address, func(key identity) { used.Delete(key) }, key)
-	}
-	return !wasUsed
+	return warnings, refusals
 }

@@ -16,17 +16,12 @@ func (stateless) Apply([]byte, At) ([]byte, error) { return nil, nil }
 func (stateless) Save(io.Writer) error             { return nil }
 func (stateless) Restore(io.Reader) error          { return nil }
 
-// mistaken is a state machine that gets every optional interface wrong. Some methods have the wrong
-// signature. Others lack a required partner: for example, it has Persist but not Persisted.
+// mistaken has a wrong signature for each optional interface that only gets a warning.
 type mistaken struct{ stateless }
 
 func (mistaken) Query(string) string         { return "" }
 func (mistaken) ApplyMany([]Command)         {}
 func (mistaken) Freeze() func(io.Writer)     { return nil }
-func (mistaken) Persist([]byte) error        { return nil }
-func (mistaken) NextDeadline() time.Time     { return time.Time{} }
-func (mistaken) OnDeadline(At)               {}
-func (mistaken) MachineVersion() uint32      { return 2 }
 func (mistaken) StateDigest() []byte         { return nil }
 func (mistaken) FreezeDigest() func() []byte { return nil }
 
@@ -56,11 +51,9 @@ func TestWarningAboutAnIgnoredOptionalMethodExplainsTheFix(t *testing.T) {
 	t.Parallel()
 	log := logOfOpening(t, mistaken{}, byPointer{}, Untyped(mistakenBank{newBank()}))
 	for _, wanted := range []string{
-		"Query is ignored", "Freeze is ignored", "Persist is ignored", "MachineVersion is ignored",
+		"Query is ignored", "Freeze is ignored",
 		"ApplyMany is ignored, because host.mistaken does not implement",
 		"give it StateDigest() ([]byte, error)", "give it FreezeDigest() func(io.Writer) error",
-		"OnDeadline is ignored, because host.mistaken does not implement host.Timed: " +
-			"give it NextDeadline() time.Time and OnDeadline(host.At) error",
 		"host.byPointer does not implement host.Digester: pass a pointer",
 		"give it Codec() host.Codec", "ApplyMany is ignored, because a typed",
 	} {
@@ -70,22 +63,112 @@ func TestWarningAboutAnIgnoredOptionalMethodExplainsTheFix(t *testing.T) {
 	}
 }
 
-var globalList list
+type onlyPersist struct{ stateless }
 
-func TestReusingAStateMachineLogsAWarning(t *testing.T) {
+func (onlyPersist) Persist([]byte) error { return nil }
+
+type onlyPersisted struct{ *bank }
+
+func (onlyPersisted) Persisted() []byte { return nil }
+
+type timerWithoutError struct{ stateless }
+
+func (timerWithoutError) NextDeadline() time.Time { return time.Time{} }
+func (timerWithoutError) OnDeadline(At)           {}
+
+type timerByPointer struct{ timerWithoutError }
+
+func (*timerByPointer) OnDeadline(At) error { return nil }
+
+type versionAsInt struct{ stateless }
+
+func (versionAsInt) MachineVersion() int { return 2 }
+func (versionAsInt) OnVersion(int) error { return nil }
+
+// namesakes has methods with other purposes, whose names are those of optional methods.
+type namesakes struct{ stateless }
+
+func (namesakes) Persist(path string) error { return nil }
+func (namesakes) OnDeadline(func())         {}
+func (namesakes) MachineVersion() string    { return "" }
+
+func TestAMisdeclaredDurableTimedOrVersionedIsRefused(t *testing.T) {
 	t.Parallel()
-	plain, typed := &list{}, newBank()
-	first := logOfOpening(t, plain, Untyped(typed), &list{}, &byPointer{}, &byPointer{},
-		stateless{})
-	if first.has("was given to a group") || first.has("is ignored") {
-		t.Error("a warning was logged for a new and correct state machine")
-	}
-	logOfOpening(t, &globalList)
-	for _, again := range []StateMachine{plain, Untyped(gobBank{typed}), &globalList} {
-		if !logOfOpening(t, again).has("create a new state machine each time you open a group") {
-			t.Errorf("%T is not logged", again)
+	h := openHost(t)
+	for wanted, machine := range map[string]StateMachine{
+		"give it Persist([]byte) error and Persisted() ([]byte, error)":  onlyPersist{},
+		"host.onlyPersisted does not implement host.Durable":             Untyped(onlyPersisted{}),
+		"give it NextDeadline() time.Time and OnDeadline(host.At) error": timerWithoutError{},
+		"does not implement host.Timed: pass a pointer":                  timerByPointer{},
+		"does not implement host.Versioned":                              versionAsInt{},
+	} {
+		for range 2 {
+			_, err := h.Group(1, machine)
+			fails(t, err, ErrMisuse, wanted)
 		}
 	}
+	opens(t, h, &timerByPointer{}, namesakes{})
+}
+
+// opens opens the groups 1, 2 and so on.
+func opens(t *testing.T, h *Host, machines ...StateMachine) {
+	t.Helper()
+	for i, machine := range machines {
+		if _, err := h.Group(uint64(i+1), machine); err != nil {
+			t.Errorf("%T: %v", machine, err)
+		}
+	}
+}
+
+const reuseAdvice = "create a new state machine each time you open a group"
+
+var globalList list
+
+func TestAReusedStateMachineIsRefused(t *testing.T) {
+	t.Parallel()
+	plain, typed, first, second := &list{}, newBank(), openHost(t), openHost(t)
+	opens(t, first, plain, Untyped(typed))
+	// A repeated test has used the global already.
+	_, _ = first.Group(3, &globalList)
+	if err := first.Close(); err != nil {
+		t.Fatal(err)
+	}
+	wrapped := struct{ StateMachine }{plain}
+	for _, again := range []StateMachine{plain, wrapped, Untyped(gobBank{typed}), &globalList} {
+		_, err := second.Group(1, again)
+		fails(t, err, ErrMisuse, reuseAdvice)
+	}
+}
+
+// onHandle is a state machine that has nothing but a shared handle.
+type onHandle struct{ *strings.Reader }
+
+func (onHandle) Apply([]byte, At) ([]byte, error) { return nil, nil }
+func (onHandle) Save(io.Writer) error             { return nil }
+func (onHandle) Restore(io.Reader) error          { return nil }
+
+func TestStateMachinesWithoutAStateOfTheirOwnAreNotTakenForReused(t *testing.T) {
+	t.Parallel()
+	empty, handle := &byPointer{}, strings.NewReader("")
+	opens(t, openHost(t), empty, empty, &byPointer{}, stateless{}, stateless{},
+		onHandle{handle}, onHandle{handle})
+}
+
+func TestAFailedOpeningUsesUpOnlyAStateMachineThatItHasChanged(t *testing.T) {
+	t.Parallel()
+	h, machine := openHost(t), &list{}
+	_, err := h.Groups(NewGroup{ID: 1, Machine: machine}, NewGroup{ID: 2, Machine: machine})
+	fails(t, err, ErrMisuse, reuseAdvice)
+	_, err = h.Group(0, machine)
+	fails(t, err, ErrMisuse, "")
+	opens(t, h, machine)
+
+	folder := saved(t, func(io.Writer) error { return nil })
+	broken := &streaming{restore: func(io.Reader) error { return errors.New("half restored") }}
+	_, _, err = Start(folder, alone(), broken)
+	fails(t, err, ErrCannotContinue, "half restored")
+	_, err = h.Group(2, broken)
+	fails(t, err, ErrMisuse, reuseAdvice)
 }
 
 func TestBadPreferredLeadersAreRefused(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -65,19 +64,9 @@ type halfVersioned struct{ *list }
 
 func (halfVersioned) MachineVersion() uint32 { return 2 }
 
-func TestAWarningIsLoggedIfTheOnVersionMethodIsMissing(t *testing.T) {
-	var isWarned atomic.Bool
-	options := alone()
-	options.Logger = slog.New(slog.NewTextHandler(writerFunc(func(line []byte) (int, error) {
-		if bytes.Contains(line, []byte("OnVersion")) {
-			isWarned.Store(true)
-		}
-		return len(line), nil
-	}), nil))
-	open(t, t.TempDir(), options, halfVersioned{&list{}})
-	if !isWarned.Load() {
-		t.Error("no warning")
-	}
+func TestAVersionWithoutOnVersionIsRefused(t *testing.T) {
+	_, _, err := Start(t.TempDir(), alone(), halfVersioned{&list{}})
+	fails(t, err, ErrMisuse, "OnVersion")
 }
 
 func TestRestoreCreatesAClusterAndADamagedBackupChangesNothing(t *testing.T) {

@@ -15,9 +15,19 @@ import (
 	"time"
 )
 
-// encodeCommand encodes a command. It fails unless the bytes decode back to an equal command.
+// encodeCommand encodes a command, with its local times in UTC. It fails unless the bytes decode
+// back to an equal command.
 func encodeCommand[C any](codec Codec, command C) ([]byte, error) {
 	sent := reflect.ValueOf(&command).Elem()
+	// The check comes first, because it refuses a cycle, in which localToUTC would not end.
+	data, err := encodeChecked(codec, sent)
+	if err == nil && localToUTC(codec, sent) {
+		return encodeChecked(codec, sent)
+	}
+	return data, err
+}
+
+func encodeChecked(codec Codec, sent reflect.Value) ([]byte, error) {
 	data, decoded, err := roundTrip(codec, sent)
 	if err != nil {
 		return nil, fmt.Errorf("command%s %w", pathOfError(codec, sent, err, maxPathSteps), err)
@@ -30,9 +40,7 @@ func encodeCommand[C any](codec Codec, command C) ([]byte, error) {
 
 func roundTrip(codec Codec, value reflect.Value) (data []byte, decoded reflect.Value, err error) {
 	if !value.CanAddr() {
-		copied := reflect.New(value.Type()).Elem()
-		copied.Set(value)
-		value = copied
+		value = shallowCopy(value)
 	}
 	if data, err = codec.Marshal(value.Addr().Interface()); err != nil {
 		return nil, decoded, fmt.Errorf("cannot be encoded: %w", err)
@@ -124,7 +132,7 @@ func changesUnless(isEqual bool) string {
 }
 
 func differenceOfStructs(sent, decoded reflect.Value) string {
-	if sent.Type() == reflect.TypeFor[time.Time]() && sent.CanInterface() {
+	if sent.Type() == timeType && sent.CanInterface() {
 		return changesUnless(sent.Interface().(time.Time).Equal(decoded.Interface().(time.Time)))
 	}
 	for i := range sent.NumField() {

@@ -96,10 +96,13 @@ func simulate[M, G any](t TB, options SimulationOptions[M], newMachine func(uint
 	t.Helper()
 	s := &Simulation[G]{t: t, wraps: map[uint64]func(*Group) G{}, groups: map[uint64]G{}}
 	inspector := &inspector{logger: slog.Default()}
-	start := func(member uint64) capi.Tested {
+	start := func(member uint64) (capi.Tested, error) {
 		machine := newMachine(member)
 		plain, wrap := adapt(machine)
-		inspector.inspect(1, plain)
+		admitted, err := inspector.admit(1, plain)
+		if err != nil {
+			return capi.Tested{}, err
+		}
 		delete(s.groups, member)
 		s.wraps[member] = func(group *Group) G {
 			if _, ok := programOf(plain).(Querier); !ok {
@@ -108,7 +111,7 @@ func simulate[M, G any](t TB, options SimulationOptions[M], newMachine func(uint
 			return wrap(group)
 		}
 		digest := func() []byte { return options.Digest(machine) }
-		return capi.Tested{Machine: adapter{plain, slog.Default()}, Digest: digest}
+		return capi.Tested{Machine: admitted, Digest: digest}, nil
 	}
 	native, err := capi.Simulate(capi.SimulationOptions{
 		Seed: options.Seed, Members: options.Members, HasDigest: options.Digest != nil,

@@ -204,6 +204,14 @@ func TestSimulationFailsTheTestOnMisuseOrDivergence(t *testing.T) {
 			broken := func(uint64) StateMachine { panic("no database") }
 			Simulate(inner, SimulationOptions[StateMachine]{}, broken)
 		},
+		"does not implement host.Durable": func(inner TB) {
+			half := func(uint64) StateMachine { return onlyPersist{} }
+			Simulate(inner, SimulationOptions[StateMachine]{}, half)
+		},
+		reuseAdvice: func(inner TB) {
+			shared := &list{}
+			Simulate(inner, SimulationOptions[*list]{}, func(uint64) *list { return shared })
+		},
 		"restored the snapshot of command 1": func(inner TB) {
 			_, _ = simulatePool(inner, 1, "restore").Group(1).Propose(t.Context(), 1)
 		},

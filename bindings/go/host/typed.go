@@ -32,6 +32,9 @@ type TypedMachine[C, R any] interface {
 // A TypedGroup checks that each command is unchanged after encoding and decoding, and otherwise
 // rejects it with [ErrMisuse]. The error names the part of the command that changed, such as an
 // unexported field. The embedded Group accepts raw bytes without that check.
+//
+// A [time.Time] in the local zone is sent as UTC. Call UTC on a time in any other zone, because its
+// zone after decoding depends on each member's own.
 type TypedGroup[M, C, R any] struct {
 	*Group
 	machine M

@@ -6,6 +6,7 @@ package capi
 import "C"
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"runtime/cgo"
@@ -19,7 +20,7 @@ type SimulationOptions struct {
 	Seed                     uint64
 	Members                  uint32
 	HasDigest, IgnoreResults bool
-	Make                     func(member uint64) Tested
+	Make                     func(member uint64) (Tested, error)
 }
 
 // Tested is a state machine under test in a simulation.
@@ -37,11 +38,11 @@ type Simulation struct {
 	mu      sync.Mutex
 	pointer *C.raftcore_simulation
 	handle  cgo.Handle
-	make    func(member uint64) Tested
+	make    func(member uint64) (Tested, error)
 	// table owns the C callback table of the most recently created state machine.
 	table arena
-	// panicked describes the first panic in s.make, the function that creates state machines.
-	panicked string
+	// failure is the first panic or error of s.make, the function that creates state machines.
+	failure *Error
 }
 
 // Simulate creates a simulation.
@@ -76,10 +77,10 @@ func (s *Simulation) free() {
 }
 
 // explain returns the real cause of a failed call. If err is not nil and the state machine factory
-// s.make has panicked, it returns an error with the panic's text. Otherwise it returns err.
+// s.make has failed, it returns that failure. Otherwise it returns err.
 func (s *Simulation) explain(err error) error {
-	if err != nil && s.panicked != "" {
-		return &Error{Status: StatusCannotContinue, Text: s.panicked}
+	if err != nil && s.failure != nil {
+		return s.failure
 	}
 	return err
 }
@@ -100,14 +101,20 @@ func (s *Simulation) call(act func(e *C.raftcore_error) C.int32_t) error {
 func raftcoreHostMakeMachine(simulation, member C.uint64_t) *C.raftcore_state_machine {
 	s := cgo.Handle(simulation).Value().(*Simulation)
 	defer func() {
-		if p := recover(); p != nil && s.panicked == "" {
-			s.panicked = fmt.Sprintf("the function that creates a state machine panicked: %v\n%s",
+		if p := recover(); p != nil && s.failure == nil {
+			text := fmt.Sprintf("the function that creates a state machine panicked: %v\n%s",
 				p, debug.Stack())
+			s.failure = &Error{Status: StatusCannotContinue, Text: text}
 		}
 	}()
 	s.table.free()
 	s.table = nil
-	return s.table.machine(s.make(uint64(member)))
+	machine, err := s.make(uint64(member))
+	if err != nil {
+		s.failure = cmp.Or(s.failure, &Error{Status: StatusMisuse, Text: err.Error()})
+		return nil
+	}
+	return s.table.machine(machine)
 }
 
 //export raftcoreHostDigest
@@ -201,7 +208,7 @@ func (s *Simulation) Report() (uint64, string) {
 	var index C.uint64_t
 	var report C.raftcore_buffer
 	_ = s.call(func(*C.raftcore_error) C.int32_t {
-		if s.panicked == "" {
+		if s.failure == nil {
 			C.raftcore_simulation_report(s.pointer, &index, &report, nil)
 		}
 		return C.RAFTCORE_OK
