@@ -100,6 +100,42 @@ def test_new_owner_without_a_quorum_serves_local_reads_status_and_metrics(socket
             client.read("since", timeout=0.1)
 
 
+@pytest.mark.parametrize("call", [("propose",), ("propose_once", "id")])
+def test_index_covers_own_write_or_fails_until_the_next_owner_has_caught_up(
+    socket_path, client, call
+):
+    members = free_addresses(3)
+
+    def open_group(stack, id):
+        host = raft.Host(socket_path.parent / str(id), id=id, members=members, timeout=120)
+        return stack.enter_context(host).group(Machine())
+
+    with ExitStack() as stack, ExitStack() as third:
+        group, _, lagging = open_group(stack, 1), open_group(stack, 2), open_group(third, 3)
+        lagging.barrier()
+        third.close()
+        with raft.share(group, socket_path):
+            getattr(client, call[0])(*call[1:], "mine")
+    with ExitStack() as stack, raft.share(open_group(stack, 3), socket_path):
+        assert client.local().read("since") == []
+        with pytest.raises(raft.NotAccepted):
+            client.index(timeout=0.2)
+        with ExitStack() as others:
+            open_group(others, 1), open_group(others, 2)
+            assert client.local(index := client.index()).read("since") == ["mine"]
+        assert client.index(timeout=5) == index
+
+
+def test_index_needs_no_quorum_from_the_owner_that_took_the_write(socket_path, client):
+    members = free_addresses(2)
+    one, two = (raft.Host(socket_path.parent / str(id), id=id, members=members) for id in members)
+    with one, two, raft.share(one.group(Machine()), socket_path):
+        two.group(Machine())
+        client.propose("mine")
+        two.close()
+        assert client.local(client.index(timeout=5)).read("since") == ["mine"]
+
+
 def test_status_and_metrics_need_no_state_machine(socket_path, client):
     with host_at(socket_path) as host, ThreadPoolExecutor() as pool:
         group = host.group(machine := Machine())

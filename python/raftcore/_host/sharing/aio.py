@@ -14,7 +14,7 @@ from ..native import GroupStatus
 from ..typed.codec import Codec
 from . import wire
 from .calls import Call, Client, Wait
-from .local_calls import LocalCall, checked_index, read_call
+from .local_calls import LocalCall, checked_index, index_call, read_call
 from .upgrade_call import UpgradeCall
 
 # Each call in progress takes a thread and a file descriptor of the owner.
@@ -66,8 +66,10 @@ class Connection:
         return handle
 
     async def index(self, *, timeout: float | None = None) -> int:
-        """Return the `at.index` of the last command that the owner has applied."""
-        return int(await self._run(LocalCall(self._client, "index", timeout)))
+        """Return the `at.index` of the last command that the owner has applied. It covers the
+        commands of this connection: after one, a new owner first catches up, which needs a quorum.
+        """
+        return int(await self._run(index_call(self._client, timeout)))
 
     async def wait_for_newer(self, index: int, *, timeout: float | None = None) -> int:
         """Wait until the owner has applied a command after `index`, and return the new index."""

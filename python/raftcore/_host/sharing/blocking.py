@@ -11,7 +11,7 @@ from ..native import GroupStatus, _is_in_callback
 from ..typed.codec import Codec
 from . import sockets, wire
 from .calls import Call, Client
-from .local_calls import LocalCall, checked_index, read_call
+from .local_calls import LocalCall, checked_index, index_call, read_call
 from .upgrade_call import UpgradeCall
 
 
@@ -66,9 +66,10 @@ class Connection:
         return Connection(self._client, index)
 
     def index(self, *, timeout: float | None = None) -> int:
-        """Return the `at.index` of the last command that the owner has applied. A new owner can
-        report a lower one until it has caught up."""
-        return int(_run(LocalCall(self._client, "index", timeout)))
+        """Return the `at.index` of the last command that the owner has applied. It covers the
+        commands of this connection: after one, a new owner first catches up, which needs a quorum.
+        """
+        return int(_run(index_call(self._client, timeout)))
 
     def wait_for_newer(self, index: int, *, timeout: float | None = None) -> int:
         """Wait until the owner has applied a command after `index`, and return the new index. The

@@ -18,6 +18,7 @@ from ..._errors import (
     DecodeError,
     NotAccepted,
     OutcomeUnknown,
+    RaftError,
     Rejected,
     UsageError,
 )
@@ -29,6 +30,7 @@ DEFAULT_TIMEOUT_SECONDS = 10
 PAUSE_SECONDS = 0.02
 # The owner reports a timeout itself, and knows more about it. Its reply may take this much longer.
 GRACE_SECONDS = 1
+_COMMANDS = ("propose", "propose_once")
 
 
 class Wait(NamedTuple):
@@ -52,6 +54,8 @@ class Client:
         self.codec: Codec | None = codec
         self.timeout: float = _seconds(timeout, DEFAULT_TIMEOUT_SECONDS)
         self.is_closed: bool = False
+        #: Whether an owner may have told this connection that its command was applied.
+        self.has_written: bool = False
         # Each socket is stored with the id of the process that may use it.
         self._idle: list[tuple[int, socket.socket]] = []
 
@@ -100,6 +104,9 @@ class Call:
             except (OSError, UsageError) as refusal:
                 raise self._true_error(refusal)  # noqa: B904 - it has its cause
             else:
+                # A TypeError can say that the command was applied.
+                if self.name in _COMMANDS and not isinstance(error, RaftError):
+                    self._client.has_written = True
                 if error is None:
                     return self._decode(data, "applied")
                 if isinstance(error, Rejected):

@@ -44,6 +44,10 @@ def read_call(
     return LocalCall(client, "read", timeout, min_index, (method, arguments))
 
 
+def index_call(client: Client, timeout: float | None) -> Call:
+    return LocalCall(client, "index", timeout, wire.HAS_WRITTEN if client.has_written else 0)
+
+
 def checked_index(name: str, index: Any) -> int:
     rule = f"argument '{name}' must be an int from 0 to 2**64 - 1"
     if not hasattr(index, "__index__"):

@@ -18,6 +18,8 @@ class Requests:
         self._group = group
         self._metrics = metrics
         self._kind: type[StateMachine] | None = None
+        # Whether this member is known to have applied all that earlier owners have acknowledged.
+        self._has_caught_up = False
 
     def reply_to(self, request: tuple[Any, ...], link: socket.socket) -> tuple[Any, ...]:
         try:
@@ -52,6 +54,8 @@ class Requests:
                 result = self._propose(call, key, value, timeout)
         except Rejected as error:
             return wire.describe_error(error), wire.encode_value(error.reason, codec)
+        if not index:
+            self._has_caught_up = True
         try:
             return None, wire.encode_value(result, codec)
         except (TypeError, ValueError) as error:
@@ -67,8 +71,12 @@ class Requests:
         raise DecodeError(f"a shared group has no call {call!r}")
 
     def _observe(self, call: str, index: int, timeout: float) -> object:
-        """Answer a call that reads no state, and so works even while the state machine is busy."""
+        """Answer a call that reads no state, and so works even while the state machine is busy,
+        unless a new owner must catch up for `index`."""
         if call == "index":
+            if index == wire.HAS_WRITTEN and not self._has_caught_up:
+                self._group.barrier(timeout=timeout)
+                self._has_caught_up = True
             return self._group.index()
         if call == "wait_for_newer":
             return self._group.wait_for_newer(index, timeout=timeout)

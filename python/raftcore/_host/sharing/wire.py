@@ -9,6 +9,7 @@ Values are encoded separately, so that a reply tells the outcome even to a clien
 
 The request of a call that needs no quorum has an index as its fifth item, which the reply repeats.
 The request of `upgrade` has a fifth item too, which is 0. Clients of 0.1.9 need the repetition.
+In the request of `index` it is HAS_WRITTEN if the answer must cover commands of the client, or 0.
 
 Two private attributes of an error travel with it, so that a client need not search its text, which
 may quote the application. `_explanation` is the text without the words that name the outcome.
@@ -24,6 +25,7 @@ from ..typed.codec import Codec
 
 GREETING = ("raftcore shared group", 1)
 LENGTH_BYTES = 8
+HAS_WRITTEN = 1
 # The host checks the exact limit of a command. Typed values can be larger here than in the log.
 MAX_REQUEST_BYTES = 64 << 20
 
