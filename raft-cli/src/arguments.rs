@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::builder::{PathBufValueParser, TypedValueParser, ValueParser};
 use clap::{Arg, ArgAction, ArgGroup, ArgMatches, Command, ValueHint, value_parser};
 use clap_complete::Shell;
-use raftcore_host::{Error, paths};
+use raftcore_host::{Error, control, paths};
 
 use crate::failure::MEANINGS;
 
@@ -103,7 +103,8 @@ fn probes() -> [Command; 4] {
 }
 
 fn members() -> Command {
-    let address = || required("ADDRESS", "The new host's address, as name:port");
+    let address =
+        || required("ADDRESS", "The new host's address, as name:port").value_parser(short_address);
     family("members", "List, add, remove, replace and keep members").subcommands([
         on_groups("list", "List the members", "10"),
         on_groups("add", "Add a host, correct its address, or replace its lost disk", "600")
@@ -283,6 +284,10 @@ fn seconds(text: &str) -> Result<Duration, &'static str> {
     seconds
         .map(Duration::from_secs_f64)
         .ok_or("expected a number of seconds from 0.001 to 10000000")
+}
+
+fn short_address(text: &str) -> Result<String, String> {
+    control::check_address_length(text).map(|()| text.to_owned())
 }
 
 fn assignment(text: &str) -> Result<(u64, String), &'static str> {

@@ -22,6 +22,15 @@ fn exit_code_is_2_for_bad_arguments_and_3_for_a_bad_folder_even_with_json() {
 }
 
 #[test]
+fn an_address_that_is_too_long_for_a_request_names_its_limit() {
+    let site = Site::new(0);
+    let address = format!("127.0.0.1:{}7", "0".repeat(9000));
+    for call in ["add . 2", "replace . 1 2"] {
+        site.expect(2, &format!("members {call} {address}")).says("1024 is the limit");
+    }
+}
+
+#[test]
 fn tool_exits_quietly_when_its_output_is_closed() {
     let site = Site::started(1);
     for line in ["--help", "manual", "completion bash", "status 1 --watch"] {

@@ -7,7 +7,7 @@ use crate::api::group::{Group, converting, number};
 use crate::engine::{Ask, Awaited, CommandKind, check_host_id};
 use crate::runtime::calls::Callback;
 use crate::runtime::pending::{Pending, blocking};
-use crate::types::address::{Address, parse_peer};
+use crate::types::address::{Address, check_length, parse_peer};
 use crate::types::error::{Answer, Error, ErrorKind};
 use crate::types::lock;
 use crate::types::status::MemberStatus;
@@ -109,6 +109,7 @@ impl Group {
     }
 
     fn parse_address<'a>(&self, host: u64, text: &'a str) -> Result<Address<'a>, Error> {
+        check_length(format_args!("the address of host {host}"), text).map_err(Error::misuse)?;
         let parsed = parse_peer(text, self.link.is_network_allowed);
         parsed.map_err(|cause| wrong_address(host, text, &cause))
     }

@@ -13,7 +13,7 @@ use socket2::{Domain, Socket, Type};
 use super::names::lookup;
 use super::tls::Identity;
 use crate::engine::check_host_id;
-use crate::types::address::{Address, check_network, parse_peer};
+use crate::types::address::{Address, check_length, check_lengths, check_network, parse_peer};
 use crate::types::error::Error;
 use crate::types::options::Options;
 
@@ -35,6 +35,7 @@ impl Setup {
         for address in addresses.chain(&mut options.listen).chain(&mut options.address) {
             *address = address.trim().to_owned();
         }
+        check_limits(&options).map_err(Error::misuse)?;
         let (listen, loopback_warning) = resolve_listen(&options)?;
         let mut defects = address_defects(&options);
         let load = |files| Identity::load(files, &own_names(&options));
@@ -55,6 +56,12 @@ impl Setup {
         defects.extend(identity.as_ref().and_then(Identity::revocation_warning));
         Ok(Self { options, listen, identity, warnings: defects })
     }
+}
+
+fn check_limits(options: &Options) -> Result<(), String> {
+    check_lengths(&options.members).map_err(|cause| format!("`members`: {cause}"))?;
+    options.listen.iter().try_for_each(|text| check_length("`listen`", text))?;
+    options.address.iter().try_for_each(|text| check_length("`address`", text))
 }
 
 /// Refuses a new host on a network whose options point to no cluster. A used folder needs no such
@@ -79,6 +86,7 @@ pub(crate) fn check_members(
     if members.is_empty() {
         return Err("name at least one host".to_owned());
     }
+    check_lengths(members)?;
     members.keys().try_for_each(|host| check_host_id(*host)).map_err(|error| error.reason)?;
     match wrong_addresses(members, own, is_network_allowed).next() {
         Some((host, text, cause)) => Err(format!("the address {text:?} of host {host}: {cause}")),

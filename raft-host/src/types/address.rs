@@ -1,6 +1,11 @@
 //! Parses and validates host addresses: `name:port`, `1.2.3.4:port` or `[::1]:port`.
 
+use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::net::{IpAddr, Ipv6Addr};
+
+const MAX_ADDRESS_BYTES: usize = 1024;
+const MAX_MEMBERS: usize = 1024;
 
 const FORM: &str = "write it as name:port, such as db1.example:7100, 10.0.0.1:7100 or [::1]:7100";
 
@@ -124,6 +129,30 @@ impl<'a> Address<'a> {
 /// Strips the interface name from an IPv6 address such as `fe80::1%eth0`.
 fn without_zone(host: &str) -> &str {
     host.split_once('%').map_or(host, |(ip, _)| ip)
+}
+
+/// Refuses an address from a caller if it is too long. Call this first, because other errors quote
+/// the address. It is no part of [`Address::parse`], which also reads stored addresses.
+pub(crate) fn check_length(subject: impl Display, text: &str) -> Result<(), String> {
+    if text.len() <= MAX_ADDRESS_BYTES {
+        return Ok(());
+    }
+    let len = text.len();
+    Err(format!("{subject} has {len} bytes; {MAX_ADDRESS_BYTES} is the limit: {FORM}"))
+}
+
+/// Refuses a list of members from a caller if it or one of its addresses is too long.
+pub(crate) fn check_lengths(members: &BTreeMap<u64, String>) -> Result<(), String> {
+    if members.len() > MAX_MEMBERS {
+        let len = members.len();
+        return Err(format!(
+            "the list has {len} hosts; {MAX_MEMBERS} is the limit: list only a group's first \
+             members"
+        ));
+    }
+    members
+        .iter()
+        .try_for_each(|(host, text)| check_length(format_args!("the address of host {host}"), text))
 }
 
 /// Parses the address of another member. An IP address must be a loopback address unless

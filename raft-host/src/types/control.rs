@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::types::address::Address;
+use crate::types::address::{Address, check_length};
 use crate::types::codec::{Put, Take};
 use crate::types::error::{Error, ErrorKind};
 use crate::types::status::Status;
@@ -35,7 +35,16 @@ const FORMAT: &str = "raftcore-control 1";
 /// # Errors
 /// Returns what is wrong with the address, and how to write it.
 pub fn check_address(address: &str) -> Result<(), String> {
+    check_address_length(address)?;
     Address::parse_reachable(address).map(drop)
+}
+
+/// Checks only the length of an address, so that a request with it is not too long for the host.
+///
+/// # Errors
+/// Returns the length and its limit.
+pub fn check_address_length(address: &str) -> Result<(), String> {
+    check_length("the address", address.trim())
 }
 
 /// Whether two texts are spellings of the same address. No name is resolved.

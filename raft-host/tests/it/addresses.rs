@@ -3,9 +3,11 @@
 use std::net::{SocketAddr, TcpStream};
 use std::sync::atomic::Ordering;
 
-use raftcore_host::{Error, ErrorKind, FirstStart, Host};
+use raftcore_host::{
+    Error, ErrorKind, FirstStart, Host, NewGroup, check_restored_members, control,
+};
 
-use crate::support::{Cluster, free_address, votes, wait_for};
+use crate::support::{Cluster, List, free_address, votes, wait_for};
 
 /// Invalid addresses of another host, each with a fragment of the expected error message.
 const WRONG: [(&str, &str); 13] = [
@@ -40,6 +42,61 @@ fn an_invalid_address_in_members_is_explained_and_no_folder_is_created() {
         assert_explains(&error, &[address, "host 2", "`members`", cause]);
         assert!(!cluster.path(1).exists());
     }
+}
+
+/// A spelling of a loopback address that has `len` bytes.
+fn padded(address: &str, len: usize) -> String {
+    address.replace(':', &format!(":{}", "0".repeat(len - address.len())))
+}
+
+fn assert_names_limit(error: &Error, words: &[&str]) {
+    assert_explains(error, words);
+    assert_explains(error, &["1025", "1024 is the limit"]);
+    assert!(error.to_string().len() < 256, "a message for C would be cut: {error}");
+}
+
+#[test]
+fn options_beyond_their_limits_are_refused_and_the_folder_opens_without_them() {
+    let mut cluster = Cluster::started(&[1]);
+    cluster.group(1).propose("a").unwrap();
+    cluster.stop(1);
+    let long = padded(&cluster.addresses[&1], 1025);
+    let [mut listen, mut address, mut member, mut many] = [1; 4].map(|id| cluster.options(id));
+    listen.listen = Some(long.clone());
+    address.address = Some(long.clone());
+    member.members.insert(2, long.clone());
+    many.members.extend((2..=1025).map(|host| (host, cluster.addresses[&1].clone())));
+    for (options, words) in [
+        (listen, ["`listen`", "bytes"]),
+        (address, ["`address`", "bytes"]),
+        (member, ["`members`", "host 2"]),
+        (many, ["`members`", "hosts"]),
+    ] {
+        assert_names_limit(&Host::open(cluster.path(1), &options).unwrap_err(), &words);
+        assert_names_limit(&Host::open(cluster.path(2), &options).unwrap_err(), &words);
+    }
+    let mut options = cluster.options(1);
+    options.address = Some(padded(&cluster.addresses[&1], 1024));
+    cluster.start_with(1, &options);
+    assert_eq!(cluster.group(1).read(""), Ok(b"a".to_vec()));
+}
+
+#[test]
+fn calls_refuse_an_address_or_a_list_beyond_its_limit() {
+    let cluster = Cluster::started(&[1]);
+    let (group, address) = (cluster.group(1), free_address());
+    let long = padded(&address, 1025);
+    assert_names_limit(&group.add_member(2, &long).unwrap_err(), &["host 2"]);
+    assert_names_limit(&group.add_learner(2, &long).unwrap_err(), &["host 2"]);
+    assert_names_limit(&group.replace_member(1, 2, &long).unwrap_err(), &["host 2"]);
+    assert!(control::check_address(&long).unwrap_err().contains("1024 is the limit"));
+    let many = (1..=1025).map(|host| (host, address.clone())).collect();
+    for members in [vec![(1, long)], many] {
+        assert_names_limit(&check_restored_members(1, &members).unwrap_err(), &["members"]);
+        let new = NewGroup::new(2, Box::new(List::default())).with_members(members);
+        assert_names_limit(&cluster.host(1).groups([new]).unwrap_err(), &["group 2"]);
+    }
+    assert_eq!(group.add_learner(2, &padded(&address, 1024)), Ok(2));
 }
 
 #[test]
