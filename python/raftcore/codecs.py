@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
-from ._host.typed import exact, released
+from ._host.typed import exact, released, sizes
 from ._host.typed.classes import Classes
 from ._host.typed.codec import IS_COMMAND, ONLY_FORM, SORTS_SETS, Codec, WholeState
 from ._host.typed.compare import is_identical
@@ -116,6 +116,14 @@ class MsgspecCodec(Codec):
         if nodes := items[4] or items[5]:
             return exact.read(nodes, self._classes.extended)
         return released.read(self._classes.extended, *items[:4])
+
+    def _raftcore_min_bytes(self, value: object, form: str | None) -> int:
+        if not self._checks_itself():
+            return 0  # A subclass may shorten the value.
+        try:
+            return sizes.min_bytes(value, 1 if form == "annotated" else sizes.NODE_BYTES)
+        except Exception:
+            return 0  # `encode` explains a class that cannot be inspected.
 
     def _checks_itself(self) -> bool:
         kind = type(self)

@@ -44,7 +44,7 @@ pub(crate) use self::opening::_Opening;
 use self::opening::Wanted;
 pub(crate) use self::options::Tls;
 use self::options::{members as first_members, set_options};
-pub(crate) use self::plain::{_decode, _encode, _encode_state};
+pub(crate) use self::plain::{_decode, _encode, _encode_call, _encode_state};
 pub(crate) use self::recover::{
     Recovered, inspect_survivor, recover_lost_quorum, recover_survivor,
 };

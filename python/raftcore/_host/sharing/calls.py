@@ -22,7 +22,7 @@ from ..._errors import (
     Rejected,
     UsageError,
 )
-from ..native import _decode
+from ..native import _decode, _encode_call
 from ..typed.codec import Codec
 from . import sockets, wire
 
@@ -88,7 +88,7 @@ class Call:
         self.name = name
         self._client = client
         self._key = _checked_key(name, key)
-        self._data = wire.encode_value(value, client.codec)
+        self._data = _encode_call(value, client.codec, wire.MAX_REQUEST_BYTES)
         # The number of attempts that were sent completely, and that the owner has not refused.
         self._in_doubt = 0
 

@@ -61,6 +61,10 @@ class Codec:
             SORTS_SETS.reset(sets_token)
         return plain
 
+    def _raftcore_min_bytes(self, value: object, form: str | None) -> int:
+        """Return a lower bound for the bytes of `value` in a form, without encoding it."""
+        return 0
+
     def _checks_itself(self) -> bool:
         """Return whether this codec's `encode` verifies that its output decodes correctly. If so,
         `encode` also accepts a `WholeState`, which wraps a whole state as one value."""

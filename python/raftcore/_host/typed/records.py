@@ -35,6 +35,7 @@ class Field:
         self.has_default = self.factory is not None or not _means_no_default(info.default)
         #: Whether pydantic may need the field to choose among the classes of a union.
         self.is_tag = "Literal" in repr(getattr(info, "annotation", None))
+        self.may_be_excluded = any(getattr(info, it, None) for it in ("exclude", "exclude_if"))
 
     def default(self, earlier: dict[str, Any]) -> Any:
         """Return the default for an object whose `earlier` fields are known. Raise TypeError if

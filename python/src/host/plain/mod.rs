@@ -22,6 +22,7 @@ use self::format::{Codec, MARK, UNPLAIN};
 use self::read::{Forms, Reader, Value};
 use self::write::{CodecOptions, Sharing, Writer};
 use crate::common::buffer::into_bytes;
+use crate::common::errors::exception;
 
 /// The first host format version in which every member can decode all the encodings listed in
 /// [`Forms`].
@@ -65,50 +66,42 @@ impl Values {
     /// supported built-in type ("plain") nor known to the codec. Raises `ValueError` for a value
     /// that is nested too deeply or is too long.
     pub(crate) fn encode(&self, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
-        self.encode_as(Sharing::Ignore, CodecOptions::default(), value)
+        match raw(value) {
+            Some(raw) => Ok(raw.to_vec()),
+            None => Writer::new(Sharing::Ignore, self.codec(value.py())).marked(value),
+        }
     }
 
     /// Like [`encode`](Self::encode), but sorts the items of plain sets. If the command is too
-    /// large, asks the codec for its smaller forms: see `codecs.py`.
+    /// large, asks the codec for its smaller forms: see `codecs.py`. Raises `UsageError` if none
+    /// of them fits.
     pub(crate) fn encode_command(&self, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
-        self.encode_to_fit(CodecOptions::default(), value)
+        self.encode_to_fit(false, value)
     }
 
     /// Like [`encode_command`](Self::encode_command), but the codec sorts its sets too. That is
     /// slower, but gives the same bytes when another process retries the command.
     pub(crate) fn encode_request(&self, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
-        self.encode_to_fit(CodecOptions { sorts_sets: true, form: None }, value)
+        self.encode_to_fit(true, value)
     }
 
-    fn encode_to_fit(
-        &self,
-        mut options: CodecOptions,
-        value: &Bound<'_, PyAny>,
-    ) -> PyResult<Vec<u8>> {
-        let mut bytes = self.encode_as(Sharing::IgnoreAndSortSets, options, value)?;
-        for form in ["exact", "annotated"] {
-            if bytes.len() > MAX_COMMAND_BYTES && self.has_codec() {
-                options.form = Some(form);
-                bytes = self.encode_as(Sharing::IgnoreAndSortSets, options, value)?;
+    fn encode_to_fit(&self, sorts_sets: bool, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
+        let py = value.py();
+        let refusal = || over_limit(py, "command", MAX_COMMAND_BYTES);
+        if let Some(raw) = raw(value) {
+            return (raw.len() <= MAX_COMMAND_BYTES).then(|| raw.to_vec()).ok_or_else(refusal);
+        }
+        for form in [None, Some("exact"), Some("annotated")] {
+            let mut writer = Writer::new(Sharing::IgnoreAndSortSets, self.codec(py));
+            writer.codec_options = CodecOptions { form, sorts_sets };
+            if let Some(bytes) = writer.marked_within(MAX_COMMAND_BYTES, value)? {
+                return Ok(bytes);
+            }
+            if !writer.has_used_codec {
+                break;
             }
         }
-        Ok(bytes)
-    }
-
-    fn encode_as(
-        &self,
-        sharing: Sharing,
-        options: CodecOptions,
-        value: &Bound<'_, PyAny>,
-    ) -> PyResult<Vec<u8>> {
-        match raw(value) {
-            Some(raw) => Ok(raw.to_vec()),
-            None => {
-                let mut writer = Writer::new(sharing, self.codec(value.py()));
-                writer.codec_options = options;
-                writer.marked(value)
-            }
-        }
+        Err(refusal())
     }
 
     /// Encodes the result of an applied command. A result that cannot be encoded becomes an
@@ -179,6 +172,14 @@ impl Values {
     }
 }
 
+fn over_limit(py: Python<'_>, what: &str, limit: usize) -> PyErr {
+    let text = format!(
+        "the {what} has too many bytes; {limit} is the limit: split it. A part that occurs \
+         several times counts each time"
+    );
+    exception(py, "UsageError", (text,))
+}
+
 fn explain(error: PyErr) -> Vec<u8> {
     [UNPLAIN, error.to_string().as_bytes()].concat()
 }
@@ -205,6 +206,21 @@ pub(crate) fn _encode_state<'py>(state: &Bound<'py, PyAny>, codec: Codec<'py>) -
         return Ok(state.clone());
     }
     into_bytes(state.py(), Writer::new(Sharing::Keep, codec).marked(state)?)
+}
+
+/// Like `_encode_state`, for the value of a worker's call. Raises `UsageError` beyond `limit`.
+#[pyfunction]
+pub(crate) fn _encode_call<'py>(
+    value: &Bound<'py, PyAny>,
+    codec: Codec<'py>,
+    limit: usize,
+) -> Value<'py> {
+    let bytes = match raw(value) {
+        Some(raw) if raw.len() <= limit => return Ok(value.clone()),
+        Some(_) => None,
+        None => Writer::new(Sharing::Keep, codec).marked_within(limit, value)?,
+    };
+    into_bytes(value.py(), bytes.ok_or_else(|| over_limit(value.py(), "call", limit))?)
 }
 
 /// Decodes the output of `_encode` or `_encode_state`. With `format_version`, `data` is decoded as

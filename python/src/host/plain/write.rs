@@ -3,7 +3,8 @@
 use std::collections::HashMap;
 use std::io::{self, Write};
 
-use pyo3::exceptions::{PyTypeError, PyValueError};
+use pyo3::exceptions::{PyMemoryError, PyTypeError, PyValueError};
+use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::types::{
     IntoPyDict, PyBool, PyBytes, PyDict, PyFloat, PyFrozenSet, PyInt, PyList, PySet, PyString,
@@ -36,10 +37,28 @@ pub(super) struct CodecOptions {
     pub(super) sorts_sets: bool,
 }
 
+/// Why the writer has given up.
+enum Stop {
+    Error(PyErr),
+    OverLimit,
+}
+
+impl<E: Into<PyErr>> From<E> for Stop {
+    fn from(error: E) -> Self {
+        Self::Error(error.into())
+    }
+}
+
+type Written = Result<(), Stop>;
+
 pub(super) struct Writer<'py> {
     sharing: Sharing,
     codec: Codec<'py>,
     pub(super) codec_options: CodecOptions,
+    pub(super) has_used_codec: bool,
+    /// The length at which writing stops. A value that names a part many times is small in memory,
+    /// but its bytes can exhaust it.
+    limit: usize,
     /// After an error: the indexes and keys that lead to the failing value, innermost first.
     path: Vec<String>,
     /// Maps the address of each container written so far to its number, which back-references use.
@@ -50,14 +69,39 @@ impl<'py> Writer<'py> {
     pub(super) fn new(sharing: Sharing, codec: Codec<'py>) -> Self {
         let (path, numbers) = (Vec::new(), HashMap::new());
         let codec_options = CodecOptions::default();
-        Self { sharing, codec, codec_options, path, numbers }
+        Self {
+            sharing,
+            codec,
+            codec_options,
+            has_used_codec: false,
+            limit: usize::MAX,
+            path,
+            numbers,
+        }
     }
 
     /// Encodes the prefix `MARK`, followed by the value.
     pub(super) fn marked(&mut self, value: &Bound<'py, PyAny>) -> PyResult<Vec<u8>> {
+        self.marked_within(usize::MAX, value)?.ok_or_else(|| PyMemoryError::new_err(()))
+    }
+
+    /// Like [`marked`](Self::marked), but returns `None` as soon as the bytes exceed `limit`.
+    pub(super) fn marked_within(
+        &mut self,
+        limit: usize,
+        value: &Bound<'py, PyAny>,
+    ) -> PyResult<Option<Vec<u8>>> {
+        self.limit = limit;
         let mut out = MARK.to_vec();
-        self.value(value, &mut out, 0).map_err(|error| self.with_path(value.py(), error))?;
-        Ok(out)
+        match self.value(value, &mut out, 0) {
+            Ok(()) => Ok(Some(out)),
+            Err(Stop::OverLimit) => Ok(None),
+            Err(Stop::Error(error)) => Err(self.with_path(value.py(), error)),
+        }
+    }
+
+    const fn check_room(&self, out: &[u8], more: usize) -> Written {
+        if out.len().saturating_add(more) > self.limit { Err(Stop::OverLimit) } else { Ok(()) }
     }
 
     fn with_path(&self, py: Python<'_>, error: PyErr) -> PyErr {
@@ -84,17 +128,23 @@ impl<'py> Writer<'py> {
         out: &mut Vec<u8>,
         depth: u32,
         step: impl FnOnce() -> String,
-    ) -> PyResult<()> {
-        self.value(item, out, depth).inspect_err(|_| self.path.push(step()))
+    ) -> Written {
+        self.value(item, out, depth).inspect_err(|stop| {
+            // The text of a key that is over the limit would be as large.
+            if matches!(stop, Stop::Error(_)) {
+                self.path.push(step());
+            }
+        })
     }
 
-    fn value(&mut self, value: &Bound<'py, PyAny>, out: &mut Vec<u8>, depth: u32) -> PyResult<()> {
+    fn value(&mut self, value: &Bound<'py, PyAny>, out: &mut Vec<u8>, depth: u32) -> Written {
         if depth > MAX_DEPTH {
             let text = format!("a value is nested more than {MAX_DEPTH} deep, or contains itself");
-            return Err(PyValueError::new_err(text));
+            return Err(PyValueError::new_err(text).into());
         }
         if let Ok(text) = value.cast_exact::<PyString>() {
             let text = text.to_str()?;
+            self.check_room(out, text.len())?;
             written(encode::write_str_len(out, length(text.len())?))?;
             out.extend(text.as_bytes());
         } else if let Ok(number) = value.cast_exact::<PyInt>() {
@@ -106,6 +156,7 @@ impl<'py> Writer<'py> {
         } else if let Ok(number) = value.cast_exact::<PyFloat>() {
             written(encode::write_f64(out, number.value()))?;
         } else if let Ok(bytes) = value.cast_exact::<PyBytes>() {
+            self.check_room(out, bytes.as_bytes().len())?;
             written(encode::write_bin_len(out, length(bytes.as_bytes().len())?))?;
             out.extend(bytes.as_bytes());
         } else if let Some(number) = self.earlier(value) {
@@ -113,7 +164,7 @@ impl<'py> Writer<'py> {
         } else {
             self.container(value, out, depth + 1)?;
         }
-        Ok(())
+        self.check_room(out, 0)
     }
 
     /// Returns the number to write as a back-reference, if `value` was written before and the
@@ -132,12 +183,7 @@ impl<'py> Writer<'py> {
     }
 
     /// Writes a container, such as a list or dict. `depth` is the nesting depth of its items.
-    fn container(
-        &mut self,
-        value: &Bound<'py, PyAny>,
-        out: &mut Vec<u8>,
-        depth: u32,
-    ) -> PyResult<()> {
+    fn container(&mut self, value: &Bound<'py, PyAny>, out: &mut Vec<u8>, depth: u32) -> Written {
         if let Ok(list) = value.cast_exact::<PyList>() {
             written(encode::write_array_len(out, length(list.len())?))?;
             return self.sequence(value, out, depth);
@@ -167,7 +213,7 @@ impl<'py> Writer<'py> {
         })
     }
 
-    fn sequence(&mut self, of: &Bound<'py, PyAny>, out: &mut Vec<u8>, depth: u32) -> PyResult<()> {
+    fn sequence(&mut self, of: &Bound<'py, PyAny>, out: &mut Vec<u8>, depth: u32) -> Written {
         let mut write = |(at, item)| self.item(&item, out, depth, || format!("[{at}]"));
         match of.cast_exact::<PyList>() {
             Ok(list) => list.iter().enumerate().try_for_each(write),
@@ -175,35 +221,48 @@ impl<'py> Writer<'py> {
         }
     }
 
-    fn sorted(&mut self, set: &Bound<'py, PyAny>, out: &mut Vec<u8>, depth: u32) -> PyResult<()> {
-        let mut items = Vec::new();
+    fn sorted(&mut self, set: &Bound<'py, PyAny>, out: &mut Vec<u8>, depth: u32) -> Written {
+        // The items are written to `out` first, so that they count towards the limit.
+        let mut starts = Vec::new();
         for item in set.try_iter()? {
-            let (item, mut bytes) = (item?, Vec::new());
-            self.item(&item, &mut bytes, depth, || format!("{{{item:?}}}"))?;
-            items.push(bytes);
+            let item = item?;
+            starts.push(out.len());
+            self.item(&item, out, depth, || format!("{{{item:?}}}"))?;
         }
+        let mut items: Vec<_> = starts.into_iter().rev().map(|at| out.split_off(at)).collect();
         items.sort_unstable();
         out.extend(items.concat());
         Ok(())
     }
 
-    fn typed(&self, value: &Bound<'py, PyAny>, out: &mut Vec<u8>, depth: u32) -> PyResult<()> {
+    fn typed(&mut self, value: &Bound<'py, PyAny>, out: &mut Vec<u8>, depth: u32) -> Written {
         let Some(codec) = &self.codec else {
             let kind = value.get_type().fully_qualified_name()?;
+            let cure = match value.get_type().module()?.to_str()? {
+                "builtins" | "collections" => "Convert it to one of these",
+                _ => "For other types, give the state machine a codec",
+            };
             return Err(PyTypeError::new_err(format!(
                 "{kind} is not a plain type: None, bool, int, float, str, bytes, list, tuple, \
-                 dict, set or frozenset. For other types, give the state machine a codec"
-            )));
+                 dict, set or frozenset. {cure}"
+            ))
+            .into());
         };
+        self.has_used_codec = true;
         let is_command = self.sharing == Sharing::IgnoreAndSortSets;
         let CodecOptions { form, sorts_sets } = self.codec_options;
+        if self.limit != usize::MAX {
+            // The codec copies shared parts before it returns anything that could be measured.
+            let name = intern!(value.py(), "_raftcore_min_bytes");
+            self.check_room(out, codec.call_method1(name, (value, form))?.extract()?)?;
+        }
         let plain = codec.call_method1("_encode_checked", (value, is_command, form, sorts_sets))?;
-        let mut writer = Self::new(Sharing::IgnoreAndSortSets, None);
+        let mut writer = Self { limit: self.limit, ..Self::new(Sharing::IgnoreAndSortSets, None) };
         extension(TYPED, out, |out| writer.value(&plain, out, depth))
     }
 }
 
-fn written<T>(result: Result<T, ValueWriteError>) -> PyResult<()> {
+fn written<T>(result: Result<T, ValueWriteError>) -> Written {
     Ok(result.map(drop).map_err(io::Error::from)?)
 }
 
@@ -217,7 +276,7 @@ fn length(len: usize) -> PyResult<u32> {
     })
 }
 
-fn integer(value: &Bound<'_, PyInt>, out: &mut Vec<u8>) -> PyResult<()> {
+fn integer(value: &Bound<'_, PyInt>, out: &mut Vec<u8>) -> Written {
     if let Ok(number) = value.extract() {
         return written(encode::write_sint(out, number));
     }
@@ -227,7 +286,9 @@ fn integer(value: &Bound<'_, PyInt>, out: &mut Vec<u8>) -> PyResult<()> {
     let bits: usize = value.call_method0("bit_length")?.extract()?;
     let signed = [("signed", true)].into_py_dict(value.py())?;
     let bytes = value.call_method("to_bytes", (bits / 8 + 1, "little"), Some(&signed))?;
-    extension(BIG_INT, out, |out| Ok(out.write_all(bytes.cast::<PyBytes>()?.as_bytes())?))
+    extension(BIG_INT, out, |out| {
+        Ok(out.write_all(bytes.cast::<PyBytes>().map_err(PyErr::from)?.as_bytes())?)
+    })
 }
 
 /// Writes a MessagePack extension value. The header is written by hand, because `rmp` would choose
@@ -237,8 +298,8 @@ fn integer(value: &Bound<'_, PyInt>, out: &mut Vec<u8>) -> PyResult<()> {
 fn extension(
     kind: i8,
     out: &mut Vec<u8>,
-    write_contents: impl FnOnce(&mut Vec<u8>) -> PyResult<()>,
-) -> PyResult<()> {
+    write_contents: impl FnOnce(&mut Vec<u8>) -> Written,
+) -> Written {
     let start = out.len();
     write_contents(out)?;
     let len = out.len() - start;
