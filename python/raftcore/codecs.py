@@ -74,10 +74,10 @@ class MsgspecCodec(Codec):
     # The prefix `_raftcore_` avoids collisions with the methods of subclasses.
     def _raftcore_items(self, value: Any) -> Any:
         kind, is_command = value.__class__, IS_COMMAND.get()
-        if kind in (WholeState, deque, defaultdict, OrderedDict, Counter):
+        if kind in (WholeState, deque, defaultdict, OrderedDict, Counter, frozendict):
             if is_command:
                 raise TypeError("in a command, convert it to a list or a dict")
-            return self._with_exact_form(value.state if kind is WholeState else value)
+            return self._raftcore_only_exact(value.state if kind is WholeState else value)
         name = self._classes.extended.names.get(kind)
         if name is None:
             raise TypeError("its class is not among those given to MsgspecCodec")
@@ -86,7 +86,7 @@ class MsgspecCodec(Codec):
         except Exception:
             # A command must be valid, but even an invalid state must be saved.
             if not is_command:
-                return self._with_exact_form(value)
+                return self._raftcore_only_exact(value)
             if (path := path_to_cycle(value)) is None:
                 raise
             raise TypeError(
@@ -101,7 +101,20 @@ class MsgspecCodec(Codec):
             # Only the class's own library can build this value.
             if _gives_back(start, value):
                 return start
-            raise
+            if is_command:
+                raise
+        return self._raftcore_with_frozendicts(value)
+
+    def _raftcore_only_exact(self, value: Any) -> list[Any]:
+        with suppress(Exception):
+            return self._with_exact_form(value)
+        return self._raftcore_with_frozendicts(value)
+
+    def _raftcore_with_frozendicts(self, value: Any) -> list[Any]:
+        """The last resort, for a frozendict that shares an object: 0.1.9 cannot read its node."""
+        classes = self._classes.extended
+        nodes = exact.write(value, classes, keeps_sharing=True, takes_frozendicts=True)
+        return [*released.UNREADABLE, None, None, nodes]
 
     def _with_exact_form(self, value: Any, start: Sequence[Any] = released.UNREADABLE) -> list[Any]:
         keeps_sharing = not IS_COMMAND.get()

@@ -11,6 +11,7 @@ from decimal import Decimal
 from typing import Any, NamedTuple
 from uuid import UUID, uuid4
 
+import attrs
 import msgspec
 import pydantic
 import pytest
@@ -241,6 +242,19 @@ def test_a_custom_codec_that_duplicates_a_shared_object_logs_a_warning(caplog):
 
     machine = Wrapped()
     machine.jobs = [item := Item(1), Order([item])]
+    machine.save_to(io.BytesIO())
+    assert "one Item inside a typed value" in caplog.text
+
+
+def test_an_object_that_is_copied_within_an_attrs_object_logs_a_warning(caplog):
+    wrapper = attrs.make_class("Wrapper", {"item": attrs.field(type=Item)}, slots=True)
+    holder = make_dataclass("Holder", [("wrapper", wrapper)])
+
+    class Holding(Jobs, codec=MsgspecCodec(Item, holder)):
+        pass
+
+    machine = Holding()
+    machine.jobs = [item := Item(1), holder(wrapper(item))]
     machine.save_to(io.BytesIO())
     assert "one Item inside a typed value" in caplog.text
 

@@ -118,7 +118,7 @@ def parts(value: Any) -> Iterator[tuple[str, Any, Any]]:
     """Yield a tuple for each direct child of a value: a format string for the child's path segment
     (such as `.{}`), the argument for that string, and the child."""
     kind = value.__class__
-    if issubclass(kind, dict):
+    if issubclass(kind, (dict, frozendict)):
         for key, item in value.items():
             yield ".keys()", None, key
             yield "[{!r}]", key, item
@@ -200,11 +200,14 @@ def copied_part(state: object, *, is_kept_within: bool) -> object | None:
         if is_kept_within and (fields := _attributes(value)) is not None:
             others = other_attributes(value, fields).values()
             pending += ((item, owner) for item in others if _has_parts(item))
+        elif hasattr(kind, "__attrs_attrs__"):
+            # msgspec stores the objects of the library attrs too.
+            pending += ((item, owner) for item in other_attributes(value, {}).values())
     return None
 
 
 def _has_parts(value: object) -> bool:
-    return isinstance(value, (*_CONTAINERS, deque)) or has_fields(value.__class__)
+    return isinstance(value, (*_CONTAINERS, deque, frozendict)) or has_fields(value.__class__)
 
 
 @per_type

@@ -64,10 +64,10 @@ def read(classes: Classes, name: str, fields: Any, unset: Any, defaults: Any) ->
 
 def _models(value: Any, path: str, found: dict[str, Any]) -> dict[str, Any]:
     """Add the pydantic models in `value` to `found`, by path. Sets are skipped, so that the paths
-    are the same in all processes."""
+    are the same in all processes. So are frozendicts, in which 0.1.9 finds no path."""
     if is_model(value.__class__):
         found[path] = value
-    if not isinstance(value, set | frozenset):
+    if not isinstance(value, (set, frozenset, frozendict)):
         for at, (step, name, item) in enumerate(parts(value)):
             if item.__class__ not in _SIMPLE:
                 _models(item, f"{path}.{name if step == '.{}' else at}", found)

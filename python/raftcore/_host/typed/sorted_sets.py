@@ -47,7 +47,9 @@ def sorted_items(items: Collection[Any]) -> Collection[Any]:
 
 def _sort_key(value: Any) -> tuple[Any, ...]:
     kind: Any = value.__class__
-    inner = [] if type(value) in _SIMPLE else [_sort_key(it) for _, _, it in parts(value)]
+    # A frozendict is ordered by its text, because the bytes of a command must not change.
+    is_leaf = type(value) in _SIMPLE or issubclass(kind, frozendict)
+    inner = [] if is_leaf else [_sort_key(it) for _, _, it in parts(value)]
     if issubclass(kind, set | frozenset):
         inner.sort()
     # Unlike `repr`, `ascii` does not depend on Python's version of Unicode.

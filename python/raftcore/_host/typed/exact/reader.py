@@ -1,7 +1,7 @@
 """Decodes the exact form of a value."""
 
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from enum import Flag
 from functools import partial
 from typing import Any
@@ -110,14 +110,22 @@ class _Reader:
             self._made[number] = made
             contents = list(parts)
             return self._fill(made, contents, contents if kind == "set" else ())
+        if kind == "frozendict":
+            made = frozendict(self._pairs(items[1:]))
+            if self._has_cycle:
+                self._steps.append(partial(_check_hashes, made))
+            return made
         if kind not in MAPPINGS:
             raise TypeError(f"this program does not know the type {kind} {items[:1]}")
         made = self._made[number] = MAPPINGS[kind]()
         if items[0] is not None:
             made.default_factory = self._factory(*items[0])
-        stored = zip(items[1::2], items[2::2], strict=True)
-        pairs = [(self._key(key), self.item(item)) for key, item in stored]
+        pairs = self._pairs(items[1:])
         return self._fill(made, pairs, (key for key, _ in pairs))
+
+    def _pairs(self, items: tuple[Any, ...]) -> list[tuple[Any, Any]]:
+        stored = zip(items[::2], items[1::2], strict=True)
+        return [(self._key(key), self.item(item)) for key, item in stored]
 
     def _factory(self, kind: str, item: Any) -> Any:
         if kind == "constant":
@@ -206,6 +214,8 @@ def _member(kind: Any, value: Any, name: str | None = None) -> Any:
     return member
 
 
-def _check_hashes(made: frozenset[object]) -> None:
+def _check_hashes(made: Collection[object]) -> None:
     if not all(item in made for item in made):
-        raise TypeError("an item of a frozenset refers to that frozenset: use a set")
+        kind = type(made).__name__
+        cure = kind.removeprefix("frozen")
+        raise TypeError(f"an item of a {kind} refers to that {kind}: use a {cure}")

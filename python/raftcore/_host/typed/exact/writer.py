@@ -33,10 +33,12 @@ class _Unknown(_Refusal):
     """Raised for an object of a class that the codec does not know."""
 
 
-def write(value: object, classes: Classes, *, keeps_sharing: bool) -> list[Any]:
+def write(
+    value: object, classes: Classes, *, keeps_sharing: bool, takes_frozendicts: bool = False
+) -> list[Any]:
     """Encode `value` as a list that describes each object in it, including the object's type. On
     failure, the error gives the path to the offending object and suggests a fix."""
-    writer = _Writer(classes, keeps_sharing)
+    writer = _Writer(classes, keeps_sharing, takes_frozendicts)
     try:
         writer.item(value)
     except _Refusal as refusal:
@@ -58,7 +60,7 @@ def write(value: object, classes: Classes, *, keeps_sharing: bool) -> list[Any]:
 
 
 class _Writer:
-    def __init__(self, classes: Classes, keeps_sharing: bool) -> None:
+    def __init__(self, classes: Classes, keeps_sharing: bool, takes_frozendicts: bool) -> None:
         self.nodes: list[Any] = []
         #: Whether `write` must compare the decoded value with the original, because decoding runs
         #: code that may produce a different value.
@@ -66,6 +68,8 @@ class _Writer:
         self.has_unstored = False
         self._depth = 0
         self._classes = classes
+        # Otherwise a field with a frozendict is hidden.
+        self._takes_frozendicts = takes_frozendicts
         self._is_command = not keeps_sharing
         # In a command, this is true only while an attribute that is not a field is written.
         self._keeps_sharing = keeps_sharing
@@ -103,7 +107,7 @@ class _Writer:
         if SEQUENCES.get(name) is kind:
             items = sorted_items(value) if kind in (set, frozenset) else value
             return [name, getattr(value, "maxlen", None), *map(self.item, items)]
-        if MAPPINGS.get(name) is kind:
+        if MAPPINGS.get(name) is kind or (kind is frozendict and self._takes_frozendicts):
             factory = self._factory(value) if kind is defaultdict else None
             return [name, factory, *(self.item(it) for pair in value.items() for it in pair)]
         if name in LEAVES and kind.__module__.partition(".")[0] in LEAF_MODULES:
