@@ -197,17 +197,47 @@ class Stub(Jobs):
         pass
 
 
-class ReturnsInsteadOfWriting(Jobs):
+class NoReturnOnOnePath(Jobs):
+    def save(self):
+        if not self.jobs:
+            return None
+        list(self.jobs)
+
+
+class NoReturnInElse(Jobs):
+    @decorated
+    def save(self):
+        with LOCK:
+            if not self.jobs:
+                return []
+            else:
+                list(self.jobs)
+
+    def restore(self, snapshot):
+        self.jobs[:] = snapshot or []
+
+
+class Sorted(Jobs):
+    def save(self):
+        return self.jobs.sort()
+
+
+class Reads(Jobs):
+    def restore_from(self, file):
+        raise NotImplementedError
+
+
+class ReturnsInsteadOfWriting(Reads):
     def save_to(self, file):
         return repr(self.jobs).encode()
 
 
-class WritesElsewhere(Jobs):
+class WritesElsewhere(Reads):
     def save_to(self, file):
         io.BytesIO().write(repr(self.jobs).encode())
 
 
-class YieldsInsteadOfWriting(Jobs):
+class YieldsInsteadOfWriting(Reads):
     def save_to(self, file):
         yield file.write(b"state")
 
@@ -232,6 +262,9 @@ MISTAKES = {
     NoReturnUnderLock: "has no `return`",
     NoReturnInTry: "has no `return`",
     NoReturnAfterIdleStatements: "has no `return`",
+    NoReturnOnOnePath: "save returned None although `jobs` is not empty",
+    NoReturnInElse: "save returned None although `jobs` is not empty",
+    Sorted: "Sorted.save returned None although `jobs` is not empty",
     ReturnsInsteadOfWriting: "save_to wrote nothing",
     WritesElsewhere: "save_to wrote nothing",
     YieldsInsteadOfWriting: "save_to returned a generator",
@@ -250,7 +283,9 @@ def test_taking_a_snapshot_fails_if_a_buggy_state_machine_saves_nothing(host, ma
     assert host.group(Jobs()).read(Jobs.save) == ["job"]
 
 
-@pytest.mark.parametrize("machine", [NoReturn, ReturnsInsteadOfWriting, FrozenReturns])
+@pytest.mark.parametrize(
+    "machine", [NoReturn, NoReturnInElse, ReturnsInsteadOfWriting, FrozenReturns]
+)
 def test_a_simulation_detects_an_accidentally_empty_snapshot(machine):
     with (
         Simulation(machine, replay=False) as simulation,
@@ -413,15 +448,56 @@ def test_snapshots_keep_failing_after_only_the_source_file_was_corrected(host, t
         file.write_text("def save(self):\n return self.jobs")
 
 
-def test_a_warning_is_logged_if_save_returns_none_for_a_machine_with_attributes(host, caplog):
-    class Sorted(Jobs):
-        def save(self):
-            return self.jobs.sort()
+class Mode(raft.StateMachine):
+    """None is the snapshot of its first state, although no attribute is None."""
 
-    group = host.group(Sorted())
-    group.propose("job")
-    group.snapshot()
-    assert "Sorted.save returned None" in caplog.text
+    def __init__(self):
+        self.mode, self.changes, self.settings = "idle", [], {"owner": None, "limit": 3}
+
+    def apply(self, command, at):
+        pass
+
+    def restore(self, snapshot):
+        self.mode, self.changes = snapshot or ("idle", [])
+        self.settings["owner"] = snapshot
+
+
+class EndsWithNone(Mode):
+    def save(self):
+        if self.mode != "idle":
+            return self.mode, self.changes
+        return None
+
+
+class ReturnsOnEveryPath(Mode):
+    def save(self):
+        with LOCK:
+            try:
+                return None if self.mode == "idle" else (self.mode, self.changes)
+            except KeyError as error:
+                raise ValueError from error
+
+
+class ReturnsAnItem(Mode):
+    def save(self):
+        return self.settings.get("owner")
+
+
+class SkipsAnEmptyState(Mode):
+    def save(self):
+        if self.changes:
+            return "busy", self.changes
+
+
+@pytest.mark.parametrize(
+    "machine", [EndsWithNone, ReturnsOnEveryPath, ReturnsAnItem, SkipsAnEmptyState]
+)
+def test_an_intended_none_is_stored_beside_attributes_that_are_not_none(host, machine):
+    group = host.group(machine())
+    group.propose("nothing")
+    assert group.snapshot() == 1
+    group.close()
+    assert host.group(machine()).read(vars) == vars(machine())
 
 
 @pytest.mark.parametrize("name", ["apply", "restore", "restore_from", "persist"])
@@ -429,8 +505,9 @@ def test_the_host_refuses_state_machine_methods_that_contain_yield(host, name):
     def method(*arguments):
         yield
 
+    durable = {"persist": lambda *_: False, "persisted": lambda _: None}
     with pytest.raises(TypeError, match=f"Lazy.{name} contains `yield`"):
-        host.group(type("Lazy", (Jobs,), {name: method})())
+        host.group(type("Lazy", (Jobs,), {**durable, name: method})())
 
 
 def test_a_restore_that_returns_a_coroutine_stops_the_member(host):

@@ -9,8 +9,11 @@ from itertools import pairwise
 from types import CodeType, MethodType
 lazy from typing import Any
 
-# The answers of `has_return` are kept, because a file may be replaced while the program runs.
-_returns: dict[object, bool | None] = {}
+# The methods that change a container and return None, which is easily taken for the container.
+_IN_PLACE = ("append", "extend", "reverse", "sort", "update")
+
+# The answers of `_source` are kept, because a file may be replaced while the program runs.
+_sources: dict[CodeType, ast.FunctionDef | None] = {}
 
 
 def _code(function: Any) -> CodeType | None:
@@ -40,30 +43,79 @@ def does_nothing(function: object) -> bool:
 
 def has_return(function: object) -> bool | None:
     """Whether the function has a `return` statement, even `return None`."""
-    if (code := _code(function)) and code not in _returns:
-        _returns[code] = _has_return(code)
-    return _returns.get(code)
+    if (code := _code(function)) is None:
+        return None
+    if code.co_name == "<lambda>":
+        return True
+    if (source := _source(code)) is None:
+        return _estimate_has_return(code)
+    # The lines of a nested function's body are not among those of `code`.
+    lines = {line for *_, line in code.co_lines()}
+    return any(isinstance(it, ast.Return) and it.lineno in lines for it in ast.walk(source))
 
 
-def _has_return(code: CodeType) -> bool | None:
-    """Look for `return` in the source, if that compiles to `code`. Otherwise estimate the answer.
+def may_lack_return(function: object) -> bool:
+    """Whether a path through the function ends without `return`, or returns the None of a method
+    such as `list.sort`. Without the source, whether no `return` is evident at all."""
+    if (code := _code(function)) is None:
+        return False
+    source = _source(code)
+    return _may_lack_return(source.body) if source else not has_return(function)
+
+
+def _may_lack_return(body: list[ast.stmt]) -> bool:
+    match body[-1] if body else None:
+        case ast.Return(value=ast.Call(func=ast.Attribute(attr=method))):
+            return method in _IN_PLACE
+        case ast.Return() | ast.Raise() | ast.While(test=ast.Constant(value=True)):
+            return False
+        case ast.With() as last:
+            branches = [last.body]
+        case ast.If() as last:
+            branches = [last.body, last.orelse]
+        case ast.For() | ast.While() as last:
+            branches = [last.orelse]
+        case ast.Match() as last:
+            branches = [it.body for it in last.cases]
+        case ast.Try() as last:
+            branches = [last.orelse or last.body, *(it.body for it in last.handlers)]
+        case _:
+            return True
+    return any(map(_may_lack_return, branches))
+
+
+def _source(code: CodeType) -> ast.FunctionDef | None:
+    """Return the function's definition, if its source file still compiles to `code`."""
+    if code not in _sources:
+        _sources[code] = _read_source(code)
+    return _sources[code]
+
+
+def _read_source(code: CodeType) -> ast.FunctionDef | None:
+    with suppress(OSError, SyntaxError, ValueError):
+        tree = ast.parse("".join(inspect.findsource(code)[0]))
+        codes = [compile(tree, "", "exec", dont_inherit=True)]
+        for outer in codes:
+            codes += filter(inspect.iscode, outer.co_consts)
+        if code not in codes:
+            return None
+        for it in ast.walk(tree):
+            # The code of a decorated function begins at its first decorator.
+            if isinstance(it, ast.FunctionDef) and it.name == code.co_name:
+                first = it.decorator_list[0] if it.decorator_list else it
+                if first.lineno == code.co_firstlineno:
+                    return it
+    return None
+
+
+def _estimate_has_return(code: CodeType) -> bool | None:
+    """Look for `return` in the bytecode.
 
     An explicit `return None` compiles to the same instructions as the implicit return at the end of
     a function. Only their source positions differ. The implicit return reuses the position of
     another instruction, while an explicit `return` has a position of its own. If only a NOP has its
     own position, the answer is None: optimisation leaves a NOP for `return`, `try` or `pass` alike.
     """
-    with suppress(OSError, SyntaxError, ValueError):
-        tree = ast.parse("".join(inspect.findsource(code)[0]))
-        codes = [compile(tree, "", "exec", dont_inherit=True)]
-        for outer in codes:
-            codes += filter(inspect.iscode, outer.co_consts)
-        if code in codes:
-            # The lines of a nested function's body are not among those of `code`.
-            lines = {line for *_, line in code.co_lines()}
-            return code.co_name == "<lambda>" or any(
-                isinstance(it, ast.Return) and it.lineno in lines for it in ast.walk(tree)
-            )
     instructions = list(dis.get_instructions(code))
     returning: list[dis.Instruction] = []
     for before, it in pairwise(instructions):

@@ -9,20 +9,23 @@ import contextlib
 import gc
 import io
 import sys
-from collections.abc import Buffer, Callable
+from collections.abc import Buffer, Callable, Sized
 from types import AsyncGeneratorType, CoroutineType, GeneratorType
-lazy import logging
 lazy from typing import Any, BinaryIO
 
 from .._pieces import read_all, write_all
 from .native import _check_digest_is_wanted, _SnapshotInput, _SnapshotOutput
-lazy from .bytecode import assigned_by, does_nothing, has_return, names, uses_argument
+lazy from .bytecode import (
+    assigned_by,
+    does_nothing,
+    has_return,
+    may_lack_return,
+    names,
+    uses_argument,
+)
 lazy from .protocols import _Machine
 
 _BUFFER_BYTES = 1 << 18
-
-# The state machine classes that already caused a "save returned None" warning.
-_reported: set[str] = set()
 
 
 def saved_state(machine: _Machine) -> Any:
@@ -39,16 +42,33 @@ def saved_state(machine: _Machine) -> Any:
             f"{name}.save returned None because it has no `return`, and `restore` needs the "
             "state: return the state, or write `return None` if there is none"
         )
-    unset = {key for key, value in vars(machine).items() if value is None}
-    may_be_state = len(unset) == len(vars(machine)) or not unset.isdisjoint(names(machine.save))
-    if not may_be_state and name not in _reported:
-        _reported.add(name)
-        logging.getLogger("raftcore").warning(
-            "%s.save returned None, so the snapshot contains none of its attributes. If they hold "
-            "state, `save` is missing a `return`, and a restart loses that state",
-            name,
+    if (lost := _lost_attribute(machine)) and may_lack_return(machine.save):
+        raise TypeError(
+            f"{name}.save returned None although `{lost}` is not empty: return the state on every "
+            "path. If None is the state, end `save` with the line `return None`"
         )
     return None
+
+
+def _lost_attribute(machine: _Machine) -> str | None:
+    """Return the name of an attribute that a snapshot of None would lose: `save` reads it,
+    `restore` assigns or refills it, and it is not empty. If `save` also reads an attribute that is
+    None, that one may be the state."""
+    read = {name: it for name, it in vars(machine).items() if name in names(machine.save)}
+    if any(it is None for it in read.values()):
+        return None
+    assigned, used = assigned_by(machine.restore), names(machine.restore)
+    for name, value in read.items():
+        is_refilled = name in used and type(value) in (list, dict, set)
+        if (name in assigned or is_refilled) and not _is_empty_or_zero(value):
+            return name
+    return None
+
+
+def _is_empty_or_zero(value: object) -> bool:
+    if isinstance(value, Sized):
+        return not len(value)
+    return isinstance(value, int | float) and not value
 
 
 def _is_stub_without_state(machine: _Machine) -> bool:
@@ -58,7 +78,9 @@ def _is_stub_without_state(machine: _Machine) -> bool:
     return is_empty and does_nothing(machine.save)
 
 
-def write_snapshot(write: Callable[[BinaryIO], object], native: _SnapshotOutput) -> None:
+def write_snapshot(
+    write: Callable[[BinaryIO], object], native: _SnapshotOutput | io.BytesIO
+) -> None:
     """Call `write` with a file for the snapshot, then close the file. `write` is the state
     machine's `save_to`, or the function that its `freeze` returned."""
     _write(write, _Output(native), io.BufferedWriter)
@@ -123,6 +145,12 @@ def read_snapshot(machine: _Machine, native: _SnapshotInput) -> None:
             file.close()
 
 
+def call_restore(machine: _Machine, state: object) -> None:
+    """Call `restore`, and raise TypeError if its body has not run."""
+    restore: Callable[[Any], object] = machine.restore
+    check_has_run(f"{type(machine).__qualname__}.restore", restore(state))
+
+
 def check_has_run(name: str, result: object) -> None:
     """Raise TypeError if a function returned a coroutine or generator instead of running."""
     kind = type(result)
@@ -161,7 +189,7 @@ class _Input(io.RawIOBase):
 class _Output(io.RawIOBase):
     """The raw stream to which a state machine writes a snapshot."""
 
-    def __init__(self, native: _SnapshotOutput) -> None:
+    def __init__(self, native: _SnapshotOutput | io.BytesIO) -> None:
         super().__init__()
         self._native = native
         self.is_empty = True
