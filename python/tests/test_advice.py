@@ -44,44 +44,6 @@ def with_function(function, *scripts):
     return Machine
 
 
-def test_the_cure_for_slots_keeps_the_commands_that_depended_on_them(tmp_path, caplog):
-    class Shop(raft.ReplicatedObject):
-        def __init__(self):
-            self.stock, self.orders = 0, []
-
-        @raft.replicated
-        def set_stock(self, stock):
-            self.stock = stock
-
-        @raft.replicated
-        def order(self, name):
-            if not self.stock:
-                raise raft.Rejected("sold out")
-            self.stock -= 1
-            self.orders.append(name)
-
-    class Slotted(Shop):
-        __slots__ = ("stock",)
-
-    class Cured(Shop):
-        def restore(self, snapshot):
-            super().restore({"stock": 0, **snapshot})
-
-    with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}) as host:
-        group = host.group(shop := Slotted())
-        shop.set_stock(5)
-        shop.order("first")
-        group.snapshot()
-        shop.order("second")
-        assert 'Follow "A class with slots"' in caplog.text
-        stock = group.read(lambda it: it.stock)
-        group.snapshot()
-        group.close()
-        group = host.group(shop := Cured())
-        shop.set_stock(stock)
-        assert group.read(lambda it: (it.stock, it.orders)) == (3, ["first", "second"])
-
-
 def test_restore_joins_the_copies_of_a_shared_container(tmp_path):
     class Jobs(raft.ReplicatedObject):
         def __init__(self):

@@ -4,6 +4,7 @@ a member."""
 import dataclasses
 import enum
 import io
+import pickle
 import sys
 from dataclasses import dataclass, field, make_dataclass
 from datetime import UTC, date, datetime, time, timedelta, timezone, tzinfo
@@ -233,7 +234,7 @@ def test_a_plain_state_keeps_its_bytes_and_is_not_searched(monkeypatch, index):
     assert file.getvalue() == _encode_state(state, Plain._raftcore_codec)
 
 
-def test_a_custom_codec_that_duplicates_a_shared_object_logs_a_warning(caplog):
+def test_a_custom_codec_that_would_split_a_shared_object_writes_no_snapshot():
     class Wrapping(raft.Codec):
         encode, decode = CODEC.encode, CODEC.decode
 
@@ -242,11 +243,28 @@ def test_a_custom_codec_that_duplicates_a_shared_object_logs_a_warning(caplog):
 
     machine = Wrapped()
     machine.jobs = [item := Item(1), Order([item])]
-    machine.save_to(io.BytesIO())
-    assert "one Item inside a typed value" in caplog.text
+    with pytest.raises(TypeError, match="one Item inside a typed value"):
+        machine.save_to(file := io.BytesIO())
+    assert not file.getvalue()
+    machine.jobs = [item, Order([dataclasses.replace(item)])]
+    machine.save_to(file)
 
 
-def test_an_object_that_is_copied_within_an_attrs_object_logs_a_warning(caplog):
+def test_a_custom_codec_that_keeps_a_shared_object_writes_its_snapshot():
+    class Pickling(raft.Codec):
+        encode, decode = staticmethod(pickle.dumps), staticmethod(pickle.loads)
+
+    class Pickled(Jobs, codec=Pickling()):
+        pass
+
+    before, after = Pickled(), Pickled()
+    before.jobs = [Order([item := Item(1), item])]
+    before.save_to(file := io.BytesIO())
+    after.restore_from(io.BytesIO(file.getvalue()))
+    assert after.jobs[0].items[0] is after.jobs[0].items[1]
+
+
+def test_an_object_that_would_be_copied_within_an_attrs_object_fails_the_snapshot():
     wrapper = attrs.make_class("Wrapper", {"item": attrs.field(type=Item)}, slots=True)
     holder = make_dataclass("Holder", [("wrapper", wrapper)])
 
@@ -255,8 +273,10 @@ def test_an_object_that_is_copied_within_an_attrs_object_logs_a_warning(caplog):
 
     machine = Holding()
     machine.jobs = [item := Item(1), holder(wrapper(item))]
+    with pytest.raises(TypeError, match="one Item inside a typed value"):
+        machine.save_to(io.BytesIO())
+    machine.jobs.remove(item)
     machine.save_to(io.BytesIO())
-    assert "one Item inside a typed value" in caplog.text
 
 
 def test_a_custom_codec_is_used_and_its_round_trip_is_checked(tmp_path):

@@ -100,16 +100,6 @@ def test_a_lost_database_stops_the_member(run):
         run(Counter({}), snapshots_on_demand=True)
 
 
-@pytest.mark.parametrize("missing", ["persist", "persisted"])
-def test_half_of_the_pair_gets_whole_snapshots(run, missing):
-    half = type("Half", (Counter,), {missing: getattr(raft.StateMachine, missing)})
-    for total in (30, 60):
-        machine = half({})
-        count, event = run(machine, snapshots_on_demand=True)
-        assert (count, machine.recalls) == (total, int(missing == "persist"))
-        assert "made, " in event
-
-
 def test_the_option_must_be_a_bool(run):
     with pytest.raises(TypeError, match="snapshots_on_demand"):
         run(Counter({}), snapshots_on_demand="no")

@@ -463,7 +463,7 @@ def test_a_forked_child_cannot_write_to_its_parents_snapshot_file(tmp_path):
                     os._exit(3)
             print(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
             file.write(b"state")
-        Sum.save_to = save_to
+        Sum.save_to, Sum.restore_from = save_to, lambda self, file: None
         host, group = start(timeout=50)
         group.propose(1)
         group.snapshot()

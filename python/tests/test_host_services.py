@@ -179,15 +179,6 @@ def test_an_invalid_next_deadline_result_stops_the_member(host, due):
         alarm.set(due)
 
 
-def test_defining_only_one_of_next_deadline_and_on_deadline_enables_no_timers(host, caplog):
-    class Older(Jobs):
-        def next_deadline(self, job):
-            raise AssertionError
-
-    assert host.group(Older()).propose("a") == 1
-    assert "no method on_deadline" in caplog.text
-
-
 def test_a_hung_read_times_out_and_blocks_no_other_group(host):
     groups, inside, may_return = host.groups({1: Jobs(), 2: Jobs()}), *events(2)
     groups[1].propose("there is a leader")
@@ -259,6 +250,9 @@ def test_retrying_an_interrupted_group_open_requires_the_same_state_machine(host
     main, may_return = threading.get_ident(), threading.Event()
 
     class Slow(Jobs):
+        def persist(self, mark):
+            return False
+
         def persisted(self):
             if not may_return.is_set():
                 signal.pthread_kill(main, signal.SIGINT)
@@ -279,6 +273,9 @@ def test_retrying_an_interrupted_group_open_requires_the_same_state_machine(host
 
 def test_a_failure_to_open_several_groups_names_the_cause_and_leaves_none_open(host):
     class Broken(Jobs):
+        def persist(self, mark):
+            return False
+
         def persisted(self):
             raise ZeroDivisionError
 
@@ -474,6 +471,10 @@ def test_an_asyncio_leader_only_task_survives_a_stalled_host():
 
 
 def test_reusing_a_state_machine_object_is_refused(host):
+    stored = host.group(Jobs(), id=4)
+    stored.propose("b")
+    stored.snapshot()
+    stored.close()
     group = host.group(used := Jobs())
     group.propose("a")
     with pytest.raises(raft.UsageError, match="open already"):
@@ -485,19 +486,14 @@ def test_reusing_a_state_machine_object_is_refused(host):
     assert host.group(unused).read(lambda it: it.jobs) == used.jobs == ["a"]
 
 
-def test_sharing_a_state_machine_between_two_groups_only_warns(host, caplog):
-    host.group(shared := Jobs(), id=1)
-    host.group(shared, id=2)
-    assert "make a new state machine" in caplog.text
-
-
 @pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
 def test_async_callbacks_are_refused_but_an_async_event_callback_only_warns(host, tmp_path, caplog):
     async def never(*arguments):
         pass
 
+    timer = {"next_deadline": lambda _: None, "on_deadline": lambda *_: None}
     for name in ("apply", "save", "on_deadline"):
-        kind = type("Wrong", (Jobs,), {"next_deadline": lambda _: None, name: never})
+        kind = type("Wrong", (Jobs,), {**timer, name: never})
         with pytest.raises(TypeError, match=f"Wrong.{name} .* `async def`"):
             host.group(kind())
     with pytest.raises(TypeError, match=r"'work' .* `async def`"):

@@ -44,6 +44,9 @@ class Noting(raft.StateMachine):
     def restore(self, snapshot):
         self.note("restore")
 
+    def persist(self, mark):
+        return False
+
     def persisted(self):
         self.note("persisted")
 

@@ -130,13 +130,6 @@ def test_a_timer_set_during_a_version_upgrade_fires_without_a_command(tmp_path):
         assert group.wait_for_newer(0) == 1
 
 
-@pytest.mark.parametrize("value", [2, lambda _: "1.2", lambda _: -1, lambda _: 2**32])
-def test_an_invalid_machine_version_logs_a_warning(tmp_path, caplog, value):
-    with raft.Host(tmp_path, **ALONE) as host:
-        assert host.group(type("Older", (Euros,), {"machine_version": value})()).upgrade() == 1
-    assert "Older supports only version 1" in caplog.text
-
-
 def test_the_callback_for_version_changes_must_not_be_async(tmp_path):
     class Wrong(Cents):
         async def on_version(self, version):

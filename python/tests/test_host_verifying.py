@@ -40,6 +40,9 @@ class WithSaveTo(Endless):
         for _ in self.items():
             file.write(bytes(100_000))
 
+    def restore_from(self, file):
+        raise NotImplementedError
+
 
 @pytest.mark.parametrize("kind", [WithSave, WithSaveTo])
 def test_close_abandons_a_check_without_an_error(tmp_path, caplog, kind):

@@ -1,6 +1,5 @@
 """Tests how the test kit and the host call a state machine that manages its own database."""
 
-import logging
 import sqlite3
 import time
 
@@ -80,14 +79,3 @@ class TestTheKit:
             with pytest.raises(SimulationFailure, match="the members differ") as caught:
                 simulation.check()
         assert caught.value.index == 1
-
-
-@pytest.mark.parametrize("missing", ["persist", "persisted"])
-def test_half_of_the_pair_gets_a_warning(tmp_path, caplog, missing):
-    machine = type("Half", (Counter,), {missing: getattr(raft.StateMachine, missing)})(":memory:")
-    with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}) as host:
-        host.group(machine)
-    machine.db.close()
-    warnings = [it.getMessage() for it in caplog.records if it.levelno == logging.WARNING]
-    assert len(warnings) == 1
-    assert f"Half has no method {missing}," in warnings[0]

@@ -7,7 +7,7 @@ from itertools import compress
 from .._errors import RaftError, UsageError
 from .native import _Host, _Opening
 from .replicated import ReplicatedObject
-from .state_machine import StateMachine, check, log_warning
+from .state_machine import StateMachine, check
 
 type _Machines = Mapping[int, StateMachine]
 
@@ -16,21 +16,23 @@ type _Machines = Mapping[int, StateMachine]
 _used: dict[int, weakref.ref[StateMachine]] = {}
 
 
-def _claim(group: int, machine: StateMachine, *, is_strict: bool) -> bool:
-    """Mark a state machine as used, and return whether this is its first use. Reusing a state
-    machine would apply the log to it twice."""
+def check_machine(machine: StateMachine) -> None:
+    """Raise TypeError for a state machine that is known to be faulty."""
+    check(machine)
+    if isinstance(machine, ReplicatedObject):
+        machine._check()
+
+
+def claim(group: int, machine: StateMachine) -> None:
+    """Mark a state machine as used. Reusing one would apply a log to a state that is not its
+    own."""
     key, forget = id(machine), _used.pop
     mine = weakref.ref(machine, lambda _: forget(key, None))
-    if _used.setdefault(key, mine) is mine:
-        return True
-    text = (
-        f"group {group}: this {type(machine).__qualname__} object was already used to open a "
-        "group: make a new state machine each time you open a group"
-    )
-    if is_strict:
-        raise UsageError(text)
-    log_warning(text)
-    return False
+    if _used.setdefault(key, mine) is not mine:
+        raise UsageError(
+            f"group {group}: this {type(machine).__qualname__} object was already used to open a "
+            "group: make a new state machine each time you open a group"
+        )
 
 
 def _release(machines: Iterable[StateMachine]) -> None:
@@ -66,8 +68,6 @@ class Openings:
         self._host = host
         self._snapshots_on_demand = snapshots_on_demand
         self._abandoned: dict[_Opening, _Machines] = {}
-        # For each group, how many calls have opened it or are opening it.
-        self._counts: dict[int, int] = {}
 
     def abandoned(self, machines: _Machines) -> list[_Opening]:
         """Return the abandoned attempts to open any of these groups. When a `Host.groups` call is
@@ -97,30 +97,18 @@ class Openings:
         if unknown := [id for id in members if id not in machines]:
             raise UsageError(f"`members` names the groups {unknown}, which are not in `machines`")
         for id, machine in machines.items():
-            check(machine)
+            check_machine(machine)
             if self._snapshots_on_demand:
                 _check_is_not_sqlite(id, machine)
-            if isinstance(machine, ReplicatedObject):
-                machine._check()
         claimed: list[StateMachine] = []
         try:
             for id, machine in machines.items():
-                # Reusing a state machine object is normally an error. It is just a warning if this
-                # call opens a single group for the first time: an application that opens groups
-                # one by one may pass the same stateless object to each.
-                is_strict = len(machines) > 1 or self._counts.get(id, 0) > 0
-                if _claim(id, machine, is_strict=is_strict):
-                    claimed.append(machine)
-            opening = self._host.opening([(id, it, members.get(id)) for id, it in machines.items()])
+                claim(id, machine)
+                claimed.append(machine)
+            return self._host.opening([(id, it, members.get(id)) for id, it in machines.items()])
         except BaseException:
             _release(claimed)
             raise
-        self._count(machines, 1)
-        return opening
-
-    def _count(self, machines: _Machines, change: int) -> None:
-        for id in machines:
-            self._counts[id] = self._counts.get(id, 0) + change
 
     def abandon(self, opening: _Opening, machines: _Machines, error: BaseException) -> None:
         """Handle a `Host.groups` call that raised `error`. A RaftError means that opening failed,
@@ -132,7 +120,6 @@ class Openings:
             # A retry may reuse the state machines that the failed call never touched. The others
             # may already hold a restored state.
             _release(compress(machines.values(), opening.unused))
-            self._count(machines, -1)
 
     def clear(self) -> None:
         """Drop the references to state machines after the host has closed."""

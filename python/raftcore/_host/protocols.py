@@ -3,6 +3,7 @@
 They need `typing`, which is slow to import, so `import raftcore` loads this module only lazily.
 """
 
+from collections.abc import Callable
 from typing import Any, BinaryIO, Protocol
 
 from .native import At
@@ -22,6 +23,7 @@ class _Machine(Protocol):
     def save(self) -> Any: ...
     def restore(self, snapshot: Any) -> None: ...
     def restore_from(self, file: BinaryIO) -> None: ...
+    def freeze(self) -> Callable[[BinaryIO], object] | None: ...
 
 
 class _Group(Protocol):

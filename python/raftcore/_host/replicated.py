@@ -3,13 +3,14 @@
 from _thread import get_ident
 from collections.abc import Callable
 from functools import update_wrapper
+from types import MemberDescriptorType
 lazy import inspect
 lazy from annotationlib import Format
 lazy from typing import Any, Self
 
 from .._errors import UsageError
 from .native import At, _encode_state
-from .state_machine import StateMachine, log_warning
+from .state_machine import StateMachine, overrides
 lazy from .protocols import _Group
 
 
@@ -134,22 +135,30 @@ class ReplicatedObject(StateMachine):
         """Replace all attributes of the object with those in the snapshot."""
         vars(self).clear()
         vars(self).update(snapshot)
+        # A program's own `save` may have added its slots, which hide the entries of `vars`.
+        for name in _slots(type(self)):
+            if name in vars(self):
+                setattr(self, name, vars(self).pop(name))
 
     def _check(self) -> None:
         """Raise TypeError if an attribute cannot be saved in a snapshot."""
-        kind = type(self)
-        slots = [vars(it).get("__slots__") for it in kind.__mro__ if it is not ReplicatedObject]
-        if any(slots) and (kind.save, kind.save_to) == (
-            ReplicatedObject.save,
-            StateMachine.save_to,
-        ):
-            log_warning(
-                f"{kind.__qualname__} has __slots__, which snapshots do not store: if they "
-                "are part of the state, restart no member yet, because that can lose their values. "
-                'Follow "A class with slots" in the guide (docs/src/python/host.md)'
+        has_own_save = overrides(self, "save", ReplicatedObject) or overrides(self, "save_to")
+        if not has_own_save and (slots := _slots(type(self))):
+            raise TypeError(
+                f"{type(self).__qualname__} has the __slots__ {', '.join(slots)}, which snapshots "
+                "do not store: remove `__slots__`, or implement a `save` that adds those that "
+                "belong to the state. If members run like this, restart none of them before you "
+                "have followed the changelog's upgrade step, because that can lose the values"
             )
         for name, value in vars(self).items():
             try:
                 _encode_state(value, codec=self._raftcore_codec)
             except TypeError as error:
                 raise TypeError(f"{type(self).__qualname__}.{name}: {error}") from None
+
+
+def _slots(kind: type[ReplicatedObject]) -> list[str]:
+    """Return the names of the attributes that the program's classes keep outside of `vars`."""
+    bases = (it for it in kind.__mro__ if it is not ReplicatedObject and "__slots__" in vars(it))
+    members = (pair for base in bases for pair in vars(base).items())
+    return [name for name, it in members if isinstance(it, MemberDescriptorType)]

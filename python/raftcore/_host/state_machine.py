@@ -7,10 +7,11 @@ lazy import logging
 lazy from typing import Any, BinaryIO, ClassVar
 
 from .._functions import check_not_async, check_not_generator
+from .frozen_format import restore_raw
 from .native import At, _decode, _encode_state
-from .saving import check_has_run, saved_state
+from .saving import call_restore, saved_state
 from .typed.codec import Codec, WholeState
-lazy from .typed.parts import copied_part
+lazy from .typed.parts import copied_part, count_mutable
 
 
 class StateMachine:
@@ -55,7 +56,8 @@ class StateMachine:
         """Return the whole state, for a snapshot. No command is applied during this call; implement
         `freeze` to avoid that pause.
 
-        If `save` has no `return` statement, the snapshot fails and the log is not compacted.
+        If `save` evidently lacks a `return`, the snapshot fails and the log is not compacted. If
+        None is the state, end with `return None`.
         """
         raise NotImplementedError
 
@@ -77,15 +79,20 @@ class StateMachine:
             file.write(_encode_typed_state(self, state, self._raftcore_codec))
 
     def restore_from(self, file: BinaryIO) -> None:
-        """Read the state that `save_to` wrote. Override it as an alternative to `restore`."""
-        restore: Callable[[Any], object] = self.restore
-        state = _decode(file.read(), codec=self._raftcore_codec)
-        # A class with `save_to` was warned when its group opened. A `freeze` may write the format
-        # of `save`, so only its bytes tell.
-        if isinstance(state, bytes) and not overrides(self, "save_to"):
-            _warn_without_restore_from(self, "freeze")
-        result = restore(state)
-        check_has_run(f"{type(self).__qualname__}.restore", result)
+        """Read the state that `save_to` wrote. Override it as an alternative to `restore`.
+
+        You also need it if `freeze` writes another format than `save`. To find that out, the
+        inherited method calls both when it restores a snapshot of plain `bytes`.
+        """
+        data = file.read()
+        state = _decode(data, codec=self._raftcore_codec)
+        # A `freeze` may write the format of `save`, so only its bytes tell whether the class needs
+        # a `restore_from` of its own.
+        if state is data and overrides(self, "freeze") and not overrides(self, "restore_from"):
+            restore_raw(self, data, is_durable=may_be_durable(self))
+        else:
+            del data  # The encoded state can be as large as the state.
+            call_restore(self, state)
 
     def freeze(self) -> Callable[[BinaryIO], object] | None:
         """Take a point-in-time copy of the state. The host writes the copy to a snapshot while it
@@ -202,17 +209,14 @@ def may_be_durable(machine: StateMachine) -> bool:
 
 
 def supported_version(machine: StateMachine) -> int:
-    """Return the result of `machine.machine_version()`, or 1 if that is not a valid version. An
-    invalid version is tolerated because an application may use the name `machine_version` for
-    something else."""
+    """Return the result of `machine.machine_version()`. Raise TypeError if that is no version."""
     method: Any = machine.machine_version
     version = method() if callable(method) else None
     if not isinstance(version, int) or not 0 <= version < 2**32:
-        log_warning(
-            f"{type(machine).__qualname__} supports only version 1, because its machine_version "
-            "is not a method that returns an int from 0 to 2**32 - 1"
+        raise TypeError(
+            f"{type(machine).__qualname__}.machine_version must be a method that returns an int "
+            "from 0 to 2**32 - 1: correct it, or rename it if it has another purpose"
         )
-        return 1
     if version > 1:
         check_not_async(f"{type(machine).__qualname__}.on_version", machine.on_version)
         check_not_generator(f"{type(machine).__qualname__}.on_version", machine.on_version)
@@ -220,15 +224,8 @@ def supported_version(machine: StateMachine) -> int:
 
 
 def has_timers(machine: StateMachine) -> bool:
-    """Whether the state machine defines both `next_deadline` and `on_deadline`. If it defines only
-    one, log a warning instead of raising. An application may have an unrelated method called
-    `on_deadline`, for example."""
-    kind, names = type(machine), ("next_deadline", "on_deadline")
-    missing = [name for name in names if getattr(kind, name) is getattr(StateMachine, name)]
-    if len(missing) == 1:
-        text = "%s has no timers, because it has no method %s"
-        logging.getLogger("raftcore").warning(text, kind.__qualname__, missing[0])
-    return not missing
+    """Whether the state machine has `next_deadline`, and so, after `check`, `on_deadline` too."""
+    return type(machine).next_deadline is not StateMachine.next_deadline
 
 
 def has_freeze_digest(machine: StateMachine) -> bool:
@@ -273,46 +270,39 @@ def log_warning(text: str) -> None:
     logging.getLogger("raftcore").warning("%s", text)
 
 
-def _warn_without_restore_from(machine: StateMachine, writer: str) -> None:
-    """Warn if the class writes its snapshots with the method `writer`, but does not read them. That
-    is no error, because `restore` may parse the bytes."""
-    if overrides(machine, writer) and not overrides(machine, "restore_from"):
-        log_warning(
-            f"{type(machine).__qualname__} has {writer} but no restore_from, so `restore` may get "
-            "the raw bytes. Unless it parses them, it then builds a wrong state, which the next "
-            "snapshot keeps: implement a restore_from that also reads the stored snapshots"
-        )
-
-
 def _encode_typed_state(machine: StateMachine, state: object, codec: Codec) -> bytes:
-    """Encode a state with a codec. Warn if an object that is referenced from several places has to
-    be stored as separate copies."""
+    """Encode a state with a codec. Raise TypeError if an object that is referenced from several
+    places would be restored as separate copies."""
     # A state of plain values has the same bytes without the codec, and needs no slow search for
     # shared objects.
     with suppress(TypeError, ValueError):
         return _encode_state(state)
-    if (copied := copied_part(state, is_kept_within=codec._checks_itself())) is not None:
-        if codec._checks_itself():
-            with suppress(TypeError):
-                return _encode_state(WholeState(state), codec=codec)
-        log_warning(
-            f"the state of {type(machine).__qualname__} has one {type(copied).__name__} inside a "
-            "typed value and also elsewhere. Snapshots store it as separate copies, so a restored "
-            "member diverges when a command changes the object. Keep it in one place, and refer to "
-            "it by a key"
-        )
-    return _encode_state(state, codec=codec)
+    if (copied := copied_part(state, is_kept_within=codec._checks_itself())) is None:
+        return _encode_state(state, codec=codec)
+    if codec._checks_itself():
+        with suppress(TypeError):
+            return _encode_state(WholeState(state), codec=codec)
+    else:
+        # The program's own codec may keep the sharing, for example within one value.
+        data = _encode_state(state, codec=codec)
+        if count_mutable(_decode(data, codec=codec)) <= count_mutable(state):
+            return data
+    raise TypeError(
+        f"the state of {type(machine).__qualname__} has one {type(copied).__name__} inside a "
+        "typed value and also elsewhere, which a snapshot would split into separate copies: keep "
+        "it in one place and refer to it by a key, or copy it if it never changes"
+    )
 
 
-_TIMERS = {"next_deadline", "on_deadline"}
+_TIMERS = ("next_deadline", "on_deadline")
+_DURABLE = ("persist", "persisted")
 _REPLACED_BY = {"save": "save_to", "restore": "restore_from"}
-_METHODS = _TIMERS.union(
-    ("apply", "freeze", "persist", "persisted"), _REPLACED_BY, _REPLACED_BY.values()
-)
+_METHODS = ("apply", "freeze", *_TIMERS, *_DURABLE, *_REPLACED_BY, *_REPLACED_BY.values())
 
 
 def check(machine: object) -> None:
-    """Raise TypeError for a state machine that would fail on its first command or snapshot."""
+    """Raise TypeError for a state machine that would fail on its first command or snapshot, or
+    would lose or repeat commands."""
     kind = type(machine)
     if isinstance(machine, type):
         name = machine.__qualname__
@@ -322,22 +312,41 @@ def check(machine: object) -> None:
     for names in (("apply",), ("save", "save_to"), ("restore", "restore_from")):
         if all(getattr(kind, name) is getattr(StateMachine, name) for name in names):
             raise TypeError(f"{kind.__qualname__} has no method {names[0]}")
-    missing = [it for it in ("persist", "persisted") if not overrides(machine, it)]
-    if len(missing) == 1:
-        log_warning(
-            f"{kind.__qualname__} has no method {missing[0]}, so each start applies stored "
-            "commands again: implement both persist and persisted"
-        )
-    _warn_without_restore_from(machine, "save_to")
+    _check_pairs(machine)
     # Check only the methods that the host will call. For example, the host ignores `save` if the
     # class defines `save_to`, so the application may use the name `save` for another purpose.
     own = {it for it in _METHODS if getattr(kind, it) is not getattr(StateMachine, it)}
     own -= {name for name, other in _REPLACED_BY.items() if other in own}
-    if not own >= _TIMERS:
-        own -= _TIMERS
     for name in sorted(own):
         check_not_async(f"{kind.__qualname__}.{name}", getattr(machine, name))
         # Reject generator functions, except for the snapshot methods. A `save`, `save_to` or
         # `freeze` written as a generator only makes the snapshot fail, and loses no data.
         if name not in ("save", "save_to", "freeze"):
             check_not_generator(f"{kind.__qualname__}.{name}", getattr(machine, name))
+
+
+def _check_pairs(machine: StateMachine) -> None:
+    """Raise TypeError if the state machine has a method without the one that must go with it."""
+    kind = type(machine)
+    name = kind.__qualname__
+    if overrides(machine, "save_to") and not overrides(machine, "restore_from"):
+        raise TypeError(
+            f"{name} has save_to but no restore_from, so `restore` would get the raw bytes: "
+            "implement a restore_from that also reads the stored snapshots. If `restore` "
+            "understands them, it can just call `super().restore_from(file)`"
+        )
+    missing = [it for it in _DURABLE if not overrides(machine, it)]
+    if len(missing) == 1:
+        raise TypeError(
+            f"{name} has no method {missing[0]}, so each start would apply stored commands again: "
+            "implement both persist and persisted, or neither. If it has run like this, move its "
+            "database aside, so that the host rebuilds it"
+        )
+    # An attribute of the object is no timer method: a state may well have a `next_deadline`.
+    missing = [it for it in _TIMERS if getattr(kind, it) is getattr(StateMachine, it)]
+    if len(missing) == 1:
+        raise TypeError(
+            f"{name} has no method {missing[0]}, so its timer would never fire: implement both "
+            "next_deadline and on_deadline, or neither. If members run like this, stop them all "
+            "before you start one with both"
+        )

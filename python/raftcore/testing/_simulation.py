@@ -9,8 +9,9 @@ from typing import Any, Generic, Self, TypeVar
 
 from .._errors import NotAccepted, OutcomeUnknown, Rejected, StoppedError
 from .._host.native import Group, _Simulation
+from .._host.openings import check_machine, claim
 from .._host.replicated import ReplicatedObject
-from .._host.state_machine import StateMachine, check, overrides
+from .._host.state_machine import StateMachine, overrides, supported_version
 from ._replay import NotReplayed, first_difference
 from ._states import describe, describe_state, reorder_sets
 
@@ -120,7 +121,10 @@ class Simulation(Generic[_Machine]):
         self._release(member)
         try:
             machine = self._make(member) if self._pass_member else self._make()
-            check(machine)
+            check_machine(machine)
+            # The native module asks for the version too, but reports only the text of an error.
+            supported_version(machine)
+            claim(1, machine)
         except BaseException as error:
             self._start_error = error
             raise

@@ -161,6 +161,11 @@ impl Machine {
         }
     }
 
+    /// Records that the state may have changed, so that no other group can get this object.
+    fn mark_used(&self) {
+        self.shared.is_used.store(true, Ordering::Release);
+    }
+
     fn set_replay_in_doubt(&mut self, is_in_doubt: bool) {
         self.is_replay_in_doubt = is_in_doubt;
         // Commands wait for a digest without a commit, so ask for no periodic checks.
@@ -305,6 +310,7 @@ impl StateMachine for Machine {
         commands: &[(&[u8], Place)],
         results: &mut Vec<Result<Vec<u8>, ApplyError>>,
     ) {
+        self.mark_used();
         let ends = std::mem::take(&mut self.proposal_ends);
         let proposals = commands.split_inclusive(|(_, at)| ends.binary_search(&at.index).is_ok());
         let is_split = std::mem::take(&mut self.is_batch_split);
@@ -377,6 +383,7 @@ impl StateMachine for Machine {
     }
 
     fn on_deadline(&mut self, at: Place) -> io::Result<()> {
+        self.mark_used();
         self.deadline = self.call(|py, object| {
             object.call_method1("_raftcore_on_deadline", (At::from(at),))?;
             self.ask_deadline(py)
@@ -389,6 +396,7 @@ impl StateMachine for Machine {
     }
 
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
+        self.mark_used();
         self.deadline = _SnapshotInput::lend(from, |file| {
             self.call(|py, object| {
                 py.import("raftcore._host.saving")?
@@ -414,10 +422,12 @@ impl StateMachine for Machine {
     }
 
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
-        // The host calls this method before any other use of the state, so mark the state machine
-        // as used here. The call below also initializes `self.deadline`, the cached value that
-        // `next_deadline` returns.
-        self.shared.is_used.store(true, Ordering::Release);
+        // The program's own `persisted` may begin a transaction, or empty its database.
+        if self.may_be_durable {
+            self.mark_used();
+        }
+        // The host calls this method first, so it also initializes `self.deadline`, the cached
+        // value that `next_deadline` returns.
         let (mark, deadline) = self.call(|py, object| {
             let mark = object.call_method0("persisted")?.extract()?;
             self.ask_verification(py);
@@ -436,6 +446,7 @@ impl StateMachine for Machine {
     }
 
     fn on_version(&mut self, version: u32) -> io::Result<()> {
+        self.mark_used();
         self.version = version;
         let (migrates, deadline) = self.call(|py, object| {
             // A start passes the version again, for which the file needs no migration.
@@ -450,6 +461,7 @@ impl StateMachine for Machine {
     }
 
     fn on_version_before_restore(&mut self, version: u32) -> io::Result<()> {
+        self.mark_used();
         self.version = version;
         self.call(|_, object| object.call_method1("_raftcore_before_restore", (version,)).map(drop))
     }

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
-use raftcore_host::{Callback, Error, ErrorKind, Host, NewGroup, binding};
+use raftcore_host::{Callback, Error, Host, NewGroup, binding};
 
 use super::calls::Caller;
 use super::group::Group;
@@ -120,16 +120,16 @@ impl _Opening {
     }
 
     /// For each group, whether the application may reuse its state machine after a failed attempt
-    /// to open the groups. Two conditions must hold. First, the attempt never started, or the host
-    /// refused it as a usage error. Second, the host has never called the state machine, so no
-    /// state can have been restored into it.
+    /// to open the groups. The host must not have changed its state, and must be unable to do so
+    /// later: the attempt never started, or the host has dropped the state machine.
     #[getter]
-    fn unused(&self) -> PyResult<Vec<bool>> {
+    fn unused(&self, py: Python<'_>) -> PyResult<Vec<bool>> {
         check_process(self.process)?;
-        let state = lock(&self.state);
-        let is_refused = state.unstarted.is_some()
-            || matches!(&state.answer, Some(Err(error)) if error.kind == ErrorKind::Misuse);
-        Ok(self.shared.iter().map(|it| is_refused && !it.is_used.load(Ordering::Acquire)).collect())
+        let is_unstarted = lock(&self.state).unstarted.is_some();
+        let is_unused = |shared: &Arc<Shared>| {
+            (is_unstarted || shared.object(py).is_none()) && !shared.is_used.load(Ordering::Acquire)
+        };
+        Ok(self.shared.iter().map(is_unused).collect())
     }
 
     /// Whether the groups have opened.

@@ -30,7 +30,7 @@ pub(super) struct Shared {
     holder: Mutex<Option<Holder>>,
     /// The group's format version, which determines the encodings allowed in commands.
     format_version: AtomicU32,
-    /// Whether the host has called a method of the state machine.
+    /// Whether the host has called a method that may change the state machine.
     pub(super) is_used: AtomicBool,
     /// The exception that stopped the state machine.
     pub(super) failure: ForkSafe<OnceLock<Py<PyBaseException>>>,

@@ -206,6 +206,11 @@ def copied_part(state: object, *, is_kept_within: bool) -> object | None:
     return None
 
 
+def count_mutable(value: object) -> int:
+    """Return the number of distinct mutable objects in a value."""
+    return len({id(it) for it in walk(value) if is_mutable(it.__class__)})
+
+
 def _has_parts(value: object) -> bool:
     return isinstance(value, (*_CONTAINERS, deque, frozendict)) or has_fields(value.__class__)
 
