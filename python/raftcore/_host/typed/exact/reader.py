@@ -111,7 +111,8 @@ class _Reader:
             contents = list(parts)
             return self._fill(made, contents, contents if kind == "set" else ())
         if kind == "frozendict":
-            made = frozendict(self._pairs(items[1:]))
+            # The stub of `frozendict.__init__` lacks its parameters.
+            made = frozendict(self._pairs(items[1:]))  # pyright: ignore[reportCallIssue]
             if self._has_cycle:
                 self._steps.append(partial(_check_hashes, made))
             return made
