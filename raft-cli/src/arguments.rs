@@ -184,13 +184,15 @@ fn recover() -> Command {
 }
 
 fn log() -> Command {
-    family("log", "List and check the log; show and skip a failing command").subcommands([
+    family("log", "List and check the log; repair a member that stops in it").subcommands([
         on_groups("list", "List each group's term and indexes", "10"),
         on_host("check", "Verify the log and the snapshots of a stopped host"),
         on_groups("show", "Show the command whose failure stopped this member", "10")
             .arg(flag("raw", "Write only the command's raw bytes")),
         on_groups("skip", "Permanently skip a failing command on all members", "60")
             .arg(required("INDEX", "The index of the command").value_parser(id)),
+        on_host("accept", "Let a stopped host's next replay judge commands differently")
+            .arg(groups()),
     ])
 }
 

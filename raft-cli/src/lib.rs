@@ -87,6 +87,7 @@ fn dispatch(mut matches: &ArgMatches) -> Result<Output> {
         ["log", "check"] => log::check(arguments),
         ["log", "show"] => log::show(arguments),
         ["log", "skip"] => log::skip(arguments),
+        ["log", "accept"] => log::accept(arguments),
         ["certs", "init"] => certs::init(arguments),
         ["certs", "add"] => certs::add(arguments),
         ["certs", "renew"] => certs::renew(arguments),

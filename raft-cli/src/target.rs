@@ -88,10 +88,10 @@ impl Target {
         }
     }
 
-    /// Returns the stopped host with all its groups. Fails if the host is running.
-    pub(crate) fn stopped(folder: &Path) -> Result<Stopped> {
+    /// Returns the stopped host with these groups, or else with all. Fails if the host is running.
+    pub(crate) fn stopped(folder: &Path, groups: Vec<u64>) -> Result<Stopped> {
         check_folder(folder)?;
         check_unused(folder)?;
-        Ok(Stopped::new(folder.to_owned(), Vec::new()))
+        Ok(Stopped::new(folder.to_owned(), groups))
     }
 }

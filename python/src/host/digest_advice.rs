@@ -8,8 +8,8 @@ pub(super) const COMMIT: &str = "The time goes to the commit before the digest: 
 /// A snapshot makes the replay final, so the advice names its condition.
 pub(super) const REPLAY: &str = "A replay has rejected a bad value, so the database holds back the \
     commit after which another thread could compute the digest. Take a snapshot, but only if that \
-    replay has rejected no acknowledged command: see \"Correct a mistake\" in the guide \
-    (docs/src/host-sqlite.md)";
+    replay has rejected no acknowledged command: see \"A changed `apply`\" in the guide \
+    (docs/src/host-repairs.md)";
 
 pub(super) const NO_READER: &str = "Another thread computes it, unless the class overrides \
     `state_digest` or `persist`, a table has a virtual generated column, or a table WITHOUT ROWID \

@@ -1,5 +1,5 @@
-//! The `log` commands: list and check the log, and show or skip a replicated command that the state
-//! machine failed to apply.
+//! The `log` commands: list and check the log, show or skip a replicated command that the state
+//! machine failed to apply, and accept a replay that differs from the last run.
 
 use raftcore_host::Status;
 use raftcore_host::control::Call;
@@ -11,6 +11,7 @@ use super::advice;
 use crate::arguments::Arguments;
 use crate::failure::{Failure, Result};
 use crate::output::{Output, cell, named};
+use crate::shell;
 use crate::target::Target;
 use crate::terminal::confirm;
 
@@ -35,7 +36,7 @@ pub(crate) fn list(arguments: &Arguments<'_>) -> Result<Output> {
 }
 
 pub(crate) fn check(arguments: &Arguments<'_>) -> Result<Output> {
-    let report = Target::stopped(&arguments.folder())?.report(true)?;
+    let report = Target::stopped(&arguments.folder(), Vec::new())?.report(true)?;
     Ok(of_report(&report).line("The log and the snapshots are intact."))
 }
 
@@ -247,6 +248,30 @@ fn skipped(target: &Target, group: u64, index: u64) -> Output {
     };
     Output::new(json!({ "group": group, "index": index }))
         .line(format!("Group {group} skips command {index}. {next}"))
+}
+
+pub(crate) fn accept(arguments: &Arguments<'_>) -> Result<Output> {
+    let stopped = Target::stopped(&arguments.folder(), arguments.groups())?;
+    let groups = stopped.groups(&stopped.read()?);
+    if groups.is_empty() {
+        return Err(Failure::at(&stopped.path, "the folder has no group"));
+    }
+    let risk = format!(
+        "In {}, the next replay may drop commands that clients saw acknowledged, and apply those \
+         that they saw rejected.",
+        named("group", &groups)
+    );
+    let advice = "To keep what they saw, start the program that ran last instead. If that stops \
+                  too, continue, and then start the program whose results the clients saw.";
+    confirm(arguments, &[risk, advice.to_owned()])?;
+    let folder = Folder::open(stopped.for_writing()?, &Options::default())?;
+    groups.iter().try_for_each(|group| repair::accept_replay(&folder, *group))?;
+    folder.sync()?;
+    Ok(Output::new(json!({ "groups": groups })).line(format!(
+        "The next replay is accepted. Start the host. When all members run the same program, run \
+         `raftcore verify {}`.",
+        shell::path(&stopped.path)
+    )))
 }
 
 #[cfg(test)]

@@ -104,6 +104,34 @@ fn the_tool_shows_and_skips_a_failing_command_on_a_stopped_host() {
 }
 
 #[test]
+fn a_changed_replay_is_accepted_on_a_stopped_host_for_the_chosen_groups() {
+    let mut site = Site::started(2);
+    for group in [1, 2] {
+        site.write(1, group, "a");
+        site.write(1, group, "only in version 1");
+    }
+    site.expect(1, "log accept 1 --yes").says("stop");
+    site.stop(1);
+    site.version = 2;
+    let start_and_wait_for_stops = |site: &mut Site, stops: usize| {
+        site.start(1);
+        site.until_it("status 1 --json", |ran| ran.text().matches("log accept").count() >= stops);
+    };
+    start_and_wait_for_stops(&mut site, 2);
+    site.until("status 1").says("of the commands 1 to 2, this program rejects 1 more");
+    site.stop(1);
+
+    let before = site.files("1");
+    site.expect(5, "log accept 1").says("may drop commands that clients saw acknowledged");
+    site.expect(1, "log accept 1 --group 3 --yes").says("lacks group 3");
+    assert_eq!(site.files("1"), before);
+    site.expect(0, "log accept 1 --group 2 --yes").says("raftcore verify");
+    start_and_wait_for_stops(&mut site, 1);
+    assert_eq!(site.read(1, 2), "a");
+    assert!(site.until_it("alive 1 --group 1", |ran| ran.code == 1).text().contains("log accept"));
+}
+
+#[test]
 fn recovery_lets_the_last_voter_continue_alone_once_the_user_confirms() {
     let mut site = Site::started(1);
     site.join(2);

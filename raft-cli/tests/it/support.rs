@@ -41,6 +41,9 @@ impl StateMachine for Text {
         if let Some(reason) = command.strip_prefix(b"raise ") {
             return Err(ApplyError::Failed(String::from_utf8_lossy(reason).into()));
         }
+        if command == b"only in version 1" && self.version > 1 {
+            return Err(ApplyError::rejected("the program has changed"));
+        }
         if command == b"wait at the gate" && self.host != 1 {
             drop(GATE.lock());
         }

@@ -1,6 +1,8 @@
 //! The errors that stop a group, or one of its background jobs, on this host.
 
 use std::any::Any;
+use std::cmp::Ordering;
+use std::ops::RangeInclusive;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::{fmt, io};
 
@@ -76,6 +78,13 @@ pub(crate) enum Failure {
         cause: Box<Self>,
     },
     InEntry(Index, Box<Self>),
+    /// The replay of `commands` has not rejected the same ones as the member's last run. Only the
+    /// difference of the two counts has a meaning.
+    VerdictsChanged {
+        commands: RangeInclusive<u64>,
+        rejected_before: u64,
+        rejected_now: u64,
+    },
 }
 
 impl Failure {
@@ -171,8 +180,37 @@ impl fmt::Display for Failure {
                 write!(f, ": {reason}")
             }
             Self::InEntry(index, cause) => write!(f, "entry {index}: {cause}"),
+            Self::VerdictsChanged { commands, rejected_before, rejected_now } => {
+                write_changed_verdicts(f, commands, *rejected_before, *rejected_now)
+            }
         }
     }
+}
+
+/// The first step comes early, because C's messages are cut off after 255 bytes.
+fn write_changed_verdicts(
+    f: &mut fmt::Formatter<'_>,
+    commands: &RangeInclusive<u64>,
+    before: u64,
+    now: u64,
+) -> fmt::Result {
+    let change = match now.cmp(&before) {
+        Ordering::Greater => format!("rejects {} more", now - before),
+        Ordering::Less => format!("accepts {} more", before - now),
+        Ordering::Equal => "rejects other ones".to_owned(),
+    };
+    write!(
+        f,
+        "of the commands {} to {}, this program {change} than the member's last run did. Start \
+         the program that ran last. Then give the change a version, or take a snapshot before it. \
+         To keep the new verdicts instead, which can lose acknowledged commands, stop the host \
+         and run `raftcore log accept FOLDER`. If the previous program stops too, the record \
+         came from a faulty replay of the last batch, and `log accept` is right. If `apply` has \
+         not changed, it is not deterministic: restart no other member. See \"A changed `apply`\" \
+         in the guide (docs/src/host-repairs.md)",
+        commands.start(),
+        commands.end()
+    )
 }
 
 /// The advice when the state machine cannot decode a command.

@@ -69,6 +69,7 @@ pub(crate) use self::formats::decision::Decision as LoggedDecision;
 pub(crate) use self::formats::records::{GroupRecords, HOST_GROUP, HostRecords, MemberIdentity};
 pub(crate) use self::formats::recovery::{Continued, LastRecovery, Unfinished};
 pub(crate) use self::formats::repairs::{Failed, Repairs};
+pub(crate) use self::formats::verdicts::VerdictRecord;
 pub use self::host::Engine;
 pub(crate) use self::host::check_host_id;
 pub(crate) use self::ids::{Endpoint, FolderId, GroupId, GroupIdentity, HostId, MemberId};

@@ -10,7 +10,9 @@ use raftcore_log::Folder;
 use crate::engine::failure::Failure;
 pub use crate::engine::failure::{CURE_FOR_UNDECODABLE, cure_for_command};
 use crate::engine::replay_file::{CRASHES_TO_BLAME, Span, Suspect, read_suspects};
-use crate::engine::{Failed, GroupRecords, HOST_GROUP, HostRecords, Repairs, Unfinished};
+use crate::engine::{
+    Failed, GroupRecords, HOST_GROUP, HostRecords, Repairs, Unfinished, VerdictRecord,
+};
 use crate::types::error::Error;
 
 /// Returns the id of the host that the folder belongs to. If the folder was refused as an outdated
@@ -99,6 +101,15 @@ pub fn skip_command(folder: &Folder, group: u64, index: u64) -> Result<(), Error
             .to_owned(),
     };
     Err(Error::not_accepted(reason))
+}
+
+/// Lets the member's next replay accept and reject other commands than its last run did. The next
+/// sync of `folder` makes that durable.
+///
+/// # Errors
+/// Fails if the log cannot be written.
+pub fn accept_replay(folder: &Folder, group: u64) -> Result<(), Error> {
+    Ok(VerdictRecord::delete(&folder.group(group)?)?)
 }
 
 /// A command that the host was applying when its process last ended. The command may have crashed

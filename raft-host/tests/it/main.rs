@@ -80,5 +80,6 @@ mod typed_futures;
 #[cfg(feature = "serde")]
 mod typed_snapshots;
 mod uplink;
+mod verdicts;
 mod verifying;
 mod versions;

@@ -80,6 +80,11 @@ pub(crate) struct Controls {
     pub(crate) differs: AtomicBool,
     /// Makes `freeze` return a copy, which also passes the gate `save`.
     pub(crate) freezes: AtomicBool,
+    /// Makes `apply` reject commands that begin with "long", and fail at "fail if strict". Only
+    /// then does it accept "if strict".
+    pub(crate) is_strict: AtomicBool,
+    /// Makes results a hundred bytes long.
+    pub(crate) pads_results: AtomicBool,
     is_durable: bool,
     /// The host's metadata (the `mark`) and the state, as the last `persist` call stored them.
     database: Mutex<Option<(Vec<u8>, State)>>,
@@ -99,6 +104,13 @@ impl Controls {
     /// The mark that the last `persist` has stored.
     pub(crate) fn mark(&self) -> Vec<u8> {
         self.database.lock().unwrap().as_ref().unwrap().0.clone()
+    }
+
+    /// Makes the stored mark one of 0.1.9, which ended before the verdicts.
+    pub(crate) fn drop_verdicts(&self) {
+        let mut database = self.database.lock().unwrap();
+        let (mark, _) = database.as_mut().unwrap();
+        mark.truncate(mark.len() - 3 * size_of::<u64>());
     }
 
     /// The commands that the last `persist` has stored.
@@ -137,10 +149,12 @@ impl StateMachine for Probe {
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {
         self.controls.apply.pass();
         let command = String::from_utf8_lossy(command).into_owned();
-        if command.starts_with("reject") {
+        let is_strict = self.controls.is_strict.load(Ordering::Relaxed);
+        let is_disputed = command.starts_with(if is_strict { "long" } else { "if strict" });
+        if command.starts_with("reject") || is_disputed {
             return Err(ApplyError::rejected(at.index));
         }
-        if command == "fail" {
+        if command == "fail" || is_strict && command == "fail if strict" {
             return Err(ApplyError::Failed("on purpose".to_owned()));
         }
         self.requests_persist |= command == "persist";
@@ -154,7 +168,8 @@ impl StateMachine for Probe {
         if !command.starts_with("forget:") {
             self.state.commands.push(command);
         }
-        Ok(at.index.to_string().into())
+        let width = if self.controls.pads_results.load(Ordering::Relaxed) { 100 } else { 0 };
+        Ok(format!("{:width$}", at.index).into())
     }
 
     fn freeze_digest(&self) -> Option<Frozen> {

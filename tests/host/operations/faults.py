@@ -31,6 +31,7 @@ MESSAGES = {
     "test_old_hosts_still_run_after_a_restore": ["belongs to another cluster"],
     "test_failing_command": ["fails at command"],
     "test_disagreement_about_a_skip": ["has skipped command"],
+    "test_changed_program": ["than the member's last run did"],
     "test_program_too_old": ["this program is too old"],
     "test_diverged_state": ["the state differs on host"],
 }
@@ -291,6 +292,17 @@ class Faults(Ledger):
         self.see("status", self.data(3))
         self.tool("ready", self.data(3), code=REFUSED)
         self.replace_disk(3, at=1)
+        self.cured()
+
+    def test_changed_program(self) -> None:
+        self.found(1, 2, 3)
+        self.check()
+        self.cluster.stop(3)
+        self.start(3, program="strict")
+        self.see("status", self.data(3))
+        self.cluster.stop(3)
+        self.start(3)
+        self.ready(3)
         self.cured()
 
     def test_program_too_old(self) -> None:

@@ -1,5 +1,5 @@
 //! The replicated service that the operations tests run. Its state is a list of keys. It can
-//! simulate two state machine versions and three bugs.
+//! simulate two state machine versions and four bugs.
 //!
 //! Usage: `ledger ID FOLDER TLS-FOLDER CLIENT-ADDRESS MEMBERS PROGRAM`
 //!
@@ -35,6 +35,8 @@ enum Program {
     Tolerant,
     /// Like `Old`, but its state diverges from the other members'.
     Drifting,
+    /// Like `Old`, but rejects every command.
+    Strict,
 }
 
 const HEADER: &str = "version 2\n";
@@ -57,6 +59,9 @@ impl StateMachine for Ledger {
     }
 
     fn apply(&mut self, command: &[u8], at: At) -> Result<Vec<u8>, ApplyError> {
+        if self.program == Program::Strict {
+            return Err(ApplyError::rejected("the new check"));
+        }
         let command = String::from_utf8_lossy(command);
         let key = command.strip_prefix("add ").unwrap_or(&command);
         let key = match self.program {
@@ -158,7 +163,8 @@ fn run() -> Result<(), Box<dyn Error>> {
         "new" => Program::New,
         "tolerant" => Program::Tolerant,
         "drifting" => Program::Drifting,
-        _ => return Err("PROGRAM must be old, new, tolerant or drifting".into()),
+        "strict" => Program::Strict,
+        _ => return Err("PROGRAM must be old, new, tolerant, drifting or strict".into()),
     };
     let options = options(id.parse()?, members, tls.as_ref())?;
     let host = Host::open(folder, &options)?;

@@ -1,8 +1,6 @@
 """The order service on SQLite whose members differ in `differing.py`, which describes its arguments
 and its input lines. `unversioned.py` adds the bug `short`, which rejects keys and ids of over five
-characters, and the variable NO_CHECKS. It also adds the lines `delete KEY`, `claim KEY ID`, which
-fails if the key exists, and `newer KEY ID`, a claim that only the program with that bug knows.
-`newest KEY ID` is a `set` at which the other programs stop."""
+characters, the line `delete KEY`, and the variable NO_CHECKS."""
 
 import json
 import math
@@ -26,17 +24,11 @@ class Orders(Database):
         id = given[0] if given else wrong.get(bug, str(at.index))
         if bug == "short" and max(len(key), len(id)) > 5:
             raise raftcore.Rejected("too long")
-        if verb == "newer" and bug != "short":
-            raise raftcore.Rejected("unknown verb")
-        if verb == "newest" and bug != "short":
-            raise ValueError("unknown verb")
         if verb == "delete":
             self.db.execute("DELETE FROM orders WHERE key = ?", (key,))
         elif verb == "close":
             if not self.db.execute("DELETE FROM orders WHERE id = ?", (key,)).rowcount:
                 raise ValueError("no such order")
-        elif verb in ("claim", "newer"):
-            self.db.execute("INSERT INTO orders VALUES (?, ?)", (key, id))
         else:
             self.db.execute("REPLACE INTO orders VALUES (?, ?)", (key, id))
         return id
@@ -45,7 +37,7 @@ class Orders(Database):
 def answer(group: raftcore.Group[Orders], words: list[str]) -> object:
     if words[0] == "order":
         return group.propose_once(words[1], words)
-    if words[0] in ("set", "claim", "newer", "newest", "delete", "close"):
+    if words[0] in ("set", "delete", "close"):
         return group.propose(words)
     return json.dumps(group.read(lambda it: dict(it.db.execute("SELECT * FROM orders"))))
 

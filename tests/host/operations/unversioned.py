@@ -1,122 +1,146 @@
-"""Rolls out a change of `apply` without a version, and follows both cures of "Correct a mistake" on
-the guide's page about SQLite. Each test must keep every acknowledged row."""
+"""Rolls out a change of `apply` without a version, and follows "A changed `apply`" in the guide,
+with the commands that the page gives. Each test must keep every acknowledged row."""
 
-import shutil
 import sqlite3
+import time
 from contextlib import closing
 from functools import partial
-from pathlib import Path
 
 import differing
-from differing import HOSTS
+from differing import ADDRESSES, HOSTS, PAGE, from_guide
 from processes import wait_until
 
 BUG = "short"
+STEPS = PAGE.partition("## A changed `apply`")[2].partition("\n#")[0]
+# A record gets its own sync after an election timeout.
+RECORD_SECONDS = 2
 
 
 class Sqlite(differing.Orders):
     program = differing.Sqlite.program
 
-    def rows_in(self, folder: Path) -> dict[str, str]:
-        with closing(sqlite3.connect(folder / "orders.sqlite")) as db:
-            return dict(db.execute("SELECT * FROM orders"))
-
     def acknowledge_long_keys(self) -> None:
-        """No member commits these rows, so each replays them after a kill."""
+        """No member commits these rows, so each replays them after a kill. The new program accepts
+        ten of them, and the last commands, whose record the kill may lose."""
         self.start(*HOSTS, NO_CHECKS="1")
         self.order(at=1, count=20)
         for host in HOSTS:
             self.assertEqual(self.state(host), self.acknowledged)
+        for key in ("tea", "rice"):
+            self.acknowledged[key] = self.cluster[1].call(f"order {key}")
+            for host in HOSTS:
+                self.assertEqual(self.state(host), self.acknowledged)
 
-    def stop_and_copy(self) -> None:
-        """Step 1."""
-        self.assertEqual(self.cluster.stop(*HOSTS), [0, 0, 0])
-        for host in HOSTS:
-            shutil.copytree(self.disk(host), self.folder / f"copy-{host}")
+    def expect_stop(self, *hosts: int, bug: str, change: str) -> None:
+        for host in hosts:
+            self.launch(host, bug)
+        for host in hosts:
+            wait_until("the stop", partial(self.has_stopped, host, change))
+        self.cluster.stop(*hosts)
 
-    def move_files_aside(self) -> None:
-        for host in HOSTS:
-            for file in list(self.disk(host).glob("orders.sqlite*")):
-                file.rename(file.with_name(f"aside-{file.name}"))
+    def has_stopped(self, host: int, change: str) -> bool:
+        return f"program {change}" in self.execute("raftcore", "status", self.data(host)).stdout
 
-    def rebuild(self) -> None:
+    def accept(self, *hosts: int) -> None:
+        for host in hosts:
+            self.must(*from_guide("log accept", STEPS, FOLDER=self.data(host)), "--yes")
+
+    def take_snapshots(self, *hosts: int) -> None:
         """Step 2."""
-        self.move_files_aside()
-        self.start(*HOSTS)
+        for _ in range(2):
+            self.verify()
+            for host in hosts:
+                self.must(*from_guide("snapshot", STEPS, FOLDER=self.data(host)))
 
-    def test_rows_that_all_members_lost_unnoticed_return_with_a_rebuild(self) -> None:
-        self.acknowledge_long_keys()
-        self.cluster.kill(*HOSTS)
-        self.start(*HOSTS, bug=BUG)
-        # The default check commits the faulty replay, and the members agree.
+    def move_database_aside(self, host: int) -> None:
+        for file in list(self.disk(host).glob("orders.sqlite*")):
+            file.rename(file.with_name(f"aside-{file.name}"))
+
+    def replace_disk(self, host: int) -> None:
+        """Replaces the disk of a stopped host."""
+        self.disk(host).rename(self.folder / f"aside-{host}")
+        self.launch(host, BUG)
+        wait_until("the lost disk", lambda: "members add" in self.tool("status", self.data(1)))
+        self.tool("members", "add", self.data(1), host, ADDRESSES[host], "--wait")
+
+    def expect_rows(self, rows: dict[str, str]) -> None:
         for host in HOSTS:
-            wait_until("the commit", partial(self.rows_in, self.disk(host)))
-            self.assertEqual(len(self.state(host)), 10)
+            self.assertEqual(self.state(host), rows)
         self.assertEqual(self.verify()["differing"], [])
-        self.stop_and_copy()
-        self.rebuild()
-        self.expect_cure()
 
-    def test_rows_that_a_rebuild_displaces_or_rejects_are_written_back_from_a_copy(self) -> None:
+    def short_rows(self) -> dict[str, str]:
+        return {key: id for key, id in self.acknowledged.items() if len(key) <= 5}
+
+    def test_all_members_stop_and_the_previous_program_has_every_row(self) -> None:
         self.acknowledge_long_keys()
         self.cluster.kill(*HOSTS)
-        self.start(*HOSTS, bug=BUG)
-        self.assertEqual(self.cluster[1].call("claim tea too-long"), "too long")
-        self.acknowledged["tea"] = self.cluster[1].call("claim tea ann")
-        self.acknowledged["rice"] = self.cluster[1].call("newer rice bob")
-        self.stop_and_copy()
-        self.rebuild()
-
-        # Step 4.
-        rebuilt, copy = self.state(1), self.rows_in(self.folder / "copy-1")
-        missing = dict(copy.items() - rebuilt.items())
-        self.assertEqual((rebuilt["tea"], missing), ("too-long", {"tea": "ann", "rice": "bob"}))
-        self.cluster[1].call("delete tea")
-        for key, id in missing.items():
-            self.assertEqual(self.cluster[1].call(f"claim {key} {id}"), id)
-        self.expect_cure()
-
-    def test_a_command_at_which_a_rebuild_stops_is_skipped_and_its_row_written_back(self) -> None:
-        self.acknowledge_long_keys()
-        self.cluster.kill(*HOSTS)
-        self.start(*HOSTS, bug=BUG)
-        self.acknowledged["rice"] = self.cluster[1].call("newest rice bob")
-        self.stop_and_copy()
-        self.move_files_aside()
-        for host in HOSTS:
-            self.launch(host)
-        for host in HOSTS:
-            wait_until("the stop", partial(self.has_stopped, host))
-        self.tool("log", "skip", self.data(1), 21, "--yes")
-        self.cluster.stop(*HOSTS)
+        self.expect_stop(*HOSTS, bug=BUG, change="rejects 10 more")
         self.start(*HOSTS)
-        self.cluster[1].call(f"set rice {self.rows_in(self.folder / 'copy-1')['rice']}")
         self.expect_cure()
 
-    def has_stopped(self, host: int) -> bool:
-        return "unknown verb" in self.execute("raftcore", "status", self.data(host)).stdout
+    def test_after_the_snapshots_old_and_new_members_keep_every_row(self) -> None:
+        self.acknowledge_long_keys()
+        self.cluster.kill(3)
+        self.expect_stop(3, bug=BUG, change="rejects 10 more")
+        self.start(3)
+        self.take_snapshots(*HOSTS)
+        self.cluster.kill(*HOSTS)
+        self.start(*HOSTS, bug=BUG)
+        self.cluster.stop(3)
+        self.replace_disk(3)
+        self.expect_rows(self.acknowledged)
 
-    def test_members_that_differ_without_a_faulty_replay_are_restored(self) -> None:
+    def test_accepted_verdicts_replace_the_acknowledged_ones(self) -> None:
+        self.acknowledge_long_keys()
+        self.cluster.kill(*HOSTS)
+        self.expect_stop(*HOSTS, bug=BUG, change="rejects 10 more")
+        self.accept(*HOSTS)
+        self.start(*HOSTS, bug=BUG)
+        self.expect_rows(self.short_rows())
+
+    def replay_without_record(self, **env: str) -> None:
+        """Deletes the records, as if all commands had been in the last batch before a kill."""
+        self.acknowledge_long_keys()
+        self.cluster.kill(*HOSTS)
+        self.accept(*HOSTS)
+        self.start(*HOSTS, bug=BUG, **env)
+        for host in HOSTS:
+            self.assertEqual(self.state(host), self.short_rows())
+
+    def test_the_previous_program_stops_too_after_a_faulty_replay_of_the_last_batch(self) -> None:
+        self.replay_without_record(NO_CHECKS="1")
+        time.sleep(RECORD_SECONDS)
+        self.cluster.kill(*HOSTS)
+        self.expect_stop(*HOSTS, bug="none", change="accepts 10 more")
+        self.accept(*HOSTS)
+        self.start(*HOSTS)
+        self.expect_cure()
+
+    def test_a_database_that_has_stored_such_a_replay_is_rebuilt(self) -> None:
+        self.replay_without_record()
+        self.cluster.stop(*HOSTS)
+        for host in HOSTS:
+            with closing(sqlite3.connect(self.disk(host) / "orders.sqlite")) as db:
+                self.assertEqual(dict(db.execute("SELECT * FROM orders")), self.short_rows())
+            self.move_database_aside(host)
+        self.accept(*HOSTS)
+        self.start(*HOSTS)
+        self.expect_cure()
+
+    def test_a_member_that_cannot_rebuild_its_database_gets_a_new_disk(self) -> None:
+        self.acknowledge_long_keys()
+        self.roll(*HOSTS, bug=BUG)
+        self.cluster.stop(3)
+        self.move_database_aside(3)
+        self.expect_stop(3, bug=BUG, change="rejects 10 more")
+        self.take_snapshots(1, 2)
+        self.replace_disk(3)
+        self.expect_rows(self.acknowledged)
+
+    def test_members_that_judge_new_commands_with_both_programs_are_restored(self) -> None:
         self.acknowledge_long_keys()
         self.roll(3, bug=BUG)
         self.order(at=1)
-        self.expect_advice([3])
-        self.stop_and_copy()
-        self.launch(3, bug=BUG)
-        self.start(1, 2)
-        self.tool("ready", self.data(3), "--wait")
-        self.back_up(*HOSTS)
-        self.restore(right=1)
-        self.expect_cure()
-
-    def test_a_member_whose_snapshot_has_the_faulty_replay_is_restored(self) -> None:
-        self.acknowledge_long_keys()
-        self.cluster.kill(3)
-        self.start(3, bug=BUG)
-        self.assertEqual(len(self.state(3)), 10)
-        self.tool("snapshot", self.data(3))
-        self.stop_and_copy()
-        self.rebuild()
         self.expect_advice([3])
         self.back_up(*HOSTS)
         self.restore(right=1)

@@ -26,7 +26,7 @@ const LOST_DATABASE: &str = "The recovery cannot see databases. With `snapshots_
                              (docs/src/host-on-demand.md).";
 
 pub(crate) fn inspect(arguments: &Arguments<'_>) -> Result<Output> {
-    let stopped = Target::stopped(&arguments.folder())?;
+    let stopped = Target::stopped(&arguments.folder(), Vec::new())?;
     let folder = Stopped::new(stopped.path, arguments.groups()).read_survivor()?;
     let _progress = Progress::start("reading the snapshots", 0);
     let report = inspect_survivor_on(&folder)?;
@@ -34,7 +34,7 @@ pub(crate) fn inspect(arguments: &Arguments<'_>) -> Result<Output> {
 }
 
 pub(crate) fn carry_out(arguments: &Arguments<'_>) -> Result<Output> {
-    let stopped = Target::stopped(&arguments.folder())?;
+    let stopped = Target::stopped(&arguments.folder(), Vec::new())?;
     let paths: Vec<PathBuf> = arguments.values("REPORT");
     let given = paths.iter().map(|path| read_report(path)).collect::<Result<Vec<_>>>()?;
     let given: Vec<&str> = given.iter().map(String::as_str).collect();

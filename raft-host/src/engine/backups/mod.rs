@@ -5,7 +5,7 @@ pub(crate) mod source;
 
 use std::io::{self, Read};
 
-use raftcore::Term;
+use raftcore::{Index, Term};
 use raftcore_log::Folder;
 
 use super::formats::backup::{Defect, Header, Reader};
@@ -89,7 +89,8 @@ impl Opened<'_> {
 
 /// Reads the host's own replicated state, which precedes the application state in a snapshot.
 fn read_state(snapshot: &mut dyn Read) -> io::Result<State> {
-    Ok(prefix::read(snapshot)?.ok_or(Defect::UnknownContents)?)
+    let (state, _verdicts) = prefix::read(snapshot, Index::ZERO)?.ok_or(Defect::UnknownContents)?;
+    Ok(state)
 }
 
 fn unreadable(error: io::Error) -> Error {

@@ -98,6 +98,7 @@ impl Disk {
             is_sync_requested: false,
             must_block: false,
             background: None,
+            late_since: None,
             has_promise: false,
             is_space_short: false,
             space: Space::new(options),

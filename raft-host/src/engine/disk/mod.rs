@@ -5,6 +5,8 @@ mod identity;
 mod naming;
 mod syncs;
 
+use std::time::Duration;
+
 use raftcore::{ConfState, Snapshot};
 use raftcore_log::{Error, ErrorKind, Folder, GroupStorage};
 
@@ -28,6 +30,8 @@ pub(crate) struct Disk {
     /// Whether the engine must run that sync itself, as after `request_sync` or a failure.
     must_block: bool,
     pub(crate) background: Option<BackgroundSync>,
+    /// Since when a write has waited to share a sync: see `request_late_sync`.
+    late_since: Option<Duration>,
     /// Whether the unsynced writes include one that another host will rely on, such as a vote or a
     /// log entry.
     has_promise: bool,

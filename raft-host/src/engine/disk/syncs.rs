@@ -62,6 +62,18 @@ impl Disk {
         self.has_promise |= is_promise;
     }
 
+    /// Notes a write for which nothing waits. It shares the next sync, if one comes soon enough.
+    pub(crate) fn request_late_sync(&mut self, now: Duration) {
+        self.late_since.get_or_insert(now);
+    }
+
+    /// Requests a sync for such a write, if it has waited for `patience`.
+    pub(crate) fn end_wait_for_sync(&mut self, now: Duration, patience: Duration) {
+        if self.late_since.take_if(|since| now >= *since + patience).is_some() {
+            self.request_background_sync(false);
+        }
+    }
+
     /// Whether any requested sync has not succeeded yet. Under steady writes, this may stay true.
     pub(crate) const fn needs_sync(&self) -> bool {
         self.is_sync_requested || self.background.is_some()
@@ -97,6 +109,7 @@ impl Disk {
         self.space.admitted = 0;
         self.background = Some(BackgroundSync { job: job.clone(), began, deadline: began + limit });
         self.is_sync_requested = false;
+        self.late_since = None;
         Some(job)
     }
 
@@ -107,6 +120,7 @@ impl Disk {
         self.space.on_sync(&self.folder);
         self.is_sync_requested = synced.is_err();
         self.must_block = synced.is_err();
+        self.late_since = None;
         synced
     }
 }

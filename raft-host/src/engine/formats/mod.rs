@@ -13,6 +13,7 @@ pub(crate) mod records;
 pub(crate) mod recovery;
 pub(crate) mod repairs;
 pub(crate) mod report;
+pub(crate) mod verdicts;
 
 use super::ids::{FolderId, GroupId, GroupIdentity, GroupTag};
 use crate::types::codec::{Put, Take};

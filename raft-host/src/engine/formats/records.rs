@@ -42,6 +42,7 @@ pub(super) const FAILED: u64 = 7;
 const CLAIMS: u64 = 24;
 const IS_GIVEN_UP: u64 = 25;
 const AWAITS_HOSTS: u64 = 26;
+pub(super) const VERDICTS: u64 = 28;
 
 /// Identifies one run of a host process on a data folder, from start to exit. It also tells how far
 /// the folder's contents have advanced (`epoch`). Peers use it to detect a host that runs on an old

@@ -245,6 +245,8 @@ impl Engine {
                 self.context.disk.request_sync();
             }
         }
+        let patience = self.context.election_timeout();
+        self.context.disk.end_wait_for_sync(now, patience);
         self.inputs.done.shrink_to(KEPT_ITEMS);
         self.inputs.requests.shrink_to(KEPT_ITEMS);
         // A member that lacks room gets ticks, because it keeps trying to save or receive.

@@ -4,7 +4,7 @@
 
 use std::time::{Duration, Instant};
 
-use raftcore::{Entry, Index, StorageApply};
+use raftcore::{Entry, Index, Position, StorageApply};
 
 use super::Machine;
 use super::notes::Notes;
@@ -12,6 +12,7 @@ use crate::engine::failure::{Failure, guarded};
 use crate::engine::formats::command::{Command, CommandKind, Part, RequestHeader, SessionHeader};
 use crate::engine::formats::decision::Decision;
 use crate::engine::formats::entry::Contents;
+use crate::engine::formats::verdicts::Rejection;
 use crate::engine::state::State;
 use crate::engine::state::requests::{self, Requests, Seen};
 use crate::engine::state::sessions::{Known, Outcome, Sessions};
@@ -21,6 +22,14 @@ use crate::types::state_machine::{ApplyError, At, StateMachine};
 /// Consecutive commands without a session or request id. They share one call of `apply_many`, even
 /// across entries, because each call may have a high fixed cost.
 type Plain<'a> = Vec<(&'a [u8], At)>;
+
+/// The beginning of an entry within a job.
+struct Start {
+    entry: Position,
+    /// How many results of this job, and how many commands of the group, precede the entry.
+    results: usize,
+    commands: u64,
+}
 
 /// The committed entries that one job applies to the state machine, and the results of their
 /// commands. This struct also holds the host's replicated state that commands can change, such as
@@ -49,6 +58,13 @@ pub(crate) struct Application {
     requests: Requests,
     /// One result per command, up to the first failure. A membership request has an empty result.
     pub(crate) results: Vec<Answer>,
+    /// The places in `results` of the commands that count as rejected. A repeated command and a
+    /// skipped one do not count, because the state machine does not judge them.
+    rejected: Vec<usize>,
+    /// The last entry of which all commands were applied, and the group's commands up to its end.
+    pub(crate) last_whole_entry: Option<(Position, u64)>,
+    /// The rejections up to that entry, in the order of the log.
+    pub(crate) rejections: Vec<Rejection>,
     pub(crate) has_member_requests: bool,
     /// Whether the state machine has asked for an early `persist`.
     pub(crate) requests_persist: bool,
@@ -77,6 +93,9 @@ impl Application {
             sessions: std::mem::take(&mut state.sessions),
             requests: state.requests.lend(),
             results: Vec::new(),
+            rejected: Vec::new(),
+            last_whole_entry: None,
+            rejections: Vec::new(),
             has_member_requests: false,
             requests_persist: false,
             to_digest: None,
@@ -100,13 +119,12 @@ impl Application {
         let batches = std::mem::take(&mut self.batches);
         let after = self.after;
         let entries = batches.iter().flat_map(|batch| batch.entries.iter());
-        // Each entry so far, with the results of this job and the group's commands before it.
         let mut starts = Vec::new();
         let mut plain = Plain::new();
         let mut applied = Ok(());
         for entry in entries.filter(|entry| entry.index > after) {
             let first = self.results.len() + plain.len();
-            starts.push((entry.index, first, self.commands));
+            starts.push(Start { entry: entry.position(), results: first, commands: self.commands });
             self.notes.iter_mut().for_each(|notes| notes.on_entry(entry.position(), first));
             applied = guarded(|| self.apply_entry(entry, &mut plain, machine)).and_then(|it| it);
             if applied.is_err() || self.to_digest.is_some() {
@@ -114,31 +132,49 @@ impl Application {
             }
         }
         // A failure belongs to the first command that has no result.
-        if let Err(mut failure) = apply_plain(machine, &mut plain, &mut self.results).and(applied)
-            && let Some(&(entry, first, commands)) =
-                starts.iter().rfind(|it| it.1 <= self.results.len())
+        if let Err(mut failure) = self.apply_plain(machine, &mut plain).and(applied)
+            && let Some(failed) = starts.iter().rposition(|it| it.results <= self.results.len())
         {
+            let Start { entry, results, commands } = starts[failed];
             self.commands = commands;
+            self.list_rejections(&starts[..failed], results);
             if let Failure::InCommand { command, place, .. } = &mut failure {
                 self.commands = *command - 1;
-                *place = (self.results.len() - first) as u32;
+                *place = (self.results.len() - results) as u32;
             }
-            self.failure = Some((entry, failure));
+            self.failure = Some((entry.index, failure));
+        } else {
+            self.list_rejections(&starts, self.results.len());
         }
         self.requests_persist = machine.program.take_persist_request(self.is_replay);
         self.batches = batches;
         self.notes.take().into_iter().for_each(|notes| notes.end(self.has_failed()));
     }
 
+    /// Sets `last_whole_entry` and `rejections`, for whole entries that have this many results.
+    fn list_rejections(&mut self, entries: &[Start], results: usize) {
+        self.last_whole_entry = entries.last().map(|last| (last.entry, self.commands));
+        for &result in self.rejected.iter().take_while(|result| **result < results) {
+            let start = &entries[entries.partition_point(|it| it.results <= result) - 1];
+            let place = (result - start.results) as u64;
+            self.rejections.push(Rejection { entry: start.entry.index, place });
+        }
+    }
+
+    /// Counts the command whose result comes next as rejected.
+    fn note_rejection(&mut self) {
+        self.rejected.push(self.results.len());
+    }
+
     /// Runs `apply` for the current command. If commands are being applied one by one after a
     /// crash, the command is first recorded in the replay file, so that another crash can be traced
     /// to it.
-    fn noted<T>(&mut self, apply: impl FnOnce(&mut Vec<Answer>) -> T) -> T {
-        let Some(notes) = &mut self.notes else { return apply(&mut self.results) };
+    fn noted<T>(&mut self, apply: impl FnOnce(&mut Self) -> T) -> T {
+        let Some(notes) = &mut self.notes else { return apply(self) };
         let began = Instant::now();
         notes.enter(self.commands, self.results.len());
-        let result = apply(&mut self.results);
-        notes.leave(began.elapsed());
+        let result = apply(self);
+        self.notes.iter_mut().for_each(|notes| notes.leave(began.elapsed()));
         result
     }
 
@@ -152,7 +188,7 @@ impl Application {
         let (time, mut parts) = match Contents::of(entry)? {
             Contents::Commands(time, parts) => (time, parts),
             Contents::Decision(Decision::RaiseVersion(version)) => {
-                apply_plain(machine, plain, &mut self.results)?;
+                self.apply_plain(machine, plain)?;
                 machine.raise_version(version);
                 return Ok(());
             }
@@ -174,11 +210,11 @@ impl Application {
                         if self.continues_plain(part) {
                             machine.program.note_split_batch();
                         }
-                        self.noted(|results| apply_plain(machine, plain, results))?;
+                        self.noted(|this| this.apply_plain(machine, plain))?;
                     }
                     continue;
                 }
-                apply_plain(machine, plain, &mut self.results)?;
+                self.apply_plain(machine, plain)?;
                 let command = Command::read(kind, body).ok_or(Failure::UnknownFormat)?;
                 let result = self.apply_special(command, entry.index, machine)?;
                 self.results.push(result);
@@ -192,7 +228,7 @@ impl Application {
         }
         // The notes would blame a later entry for a crash in these commands.
         if self.notes.is_some() {
-            apply_plain(machine, plain, &mut self.results)?;
+            self.apply_plain(machine, plain)?;
         }
         Ok(())
     }
@@ -222,7 +258,8 @@ impl Application {
         }
         let at = self.next_at();
         let outcome = self.noted(|_| guarded(|| apply(at)));
-        outcome.and_then(checked).map_err(|cause| in_command(at, cause))
+        let outcome = outcome.and_then(checked).map_err(|cause| in_command(at, cause))?;
+        Ok(outcome.inspect_err(|_| self.note_rejection()))
     }
 
     fn skip(&mut self) -> Outcome {
@@ -320,6 +357,8 @@ impl Application {
             Seen::Applied(outcome) => outcome,
             Seen::OtherCommand => return Ok(Err(Error::request_id_reused())),
             Seen::NoRoom => {
+                // The room depends on the sizes of results, which another program can change.
+                self.note_rejection();
                 let reason = "the table of request ids is full: repeat the call when some ids have \
                               expired, or change `max_request_bytes` or `request_window`";
                 return Ok(Err(Error::not_accepted(reason)));
@@ -332,39 +371,39 @@ impl Application {
         };
         Ok(outcome.map_err(Error::rejected))
     }
-}
 
-/// Takes the plain commands, applies them in one call, and appends their results.
-fn apply_plain(
-    machine: &mut Machine,
-    plain: &mut Plain<'_>,
-    results: &mut Vec<Answer>,
-) -> Result<(), Failure> {
-    if plain.is_empty() {
-        return Ok(());
-    }
-    let commands = &std::mem::take(plain);
-    results.reserve(commands.len());
-    let mut outcomes = Vec::with_capacity(commands.len());
-    let panic = guarded(|| machine.program.apply_many(commands, &mut outcomes)).err();
-    let count = outcomes.len();
-    if let Some(Err(ApplyError::Failed(reason))) = outcomes.get(commands.len()) {
-        return Err(Failure::MachineFailed(reason.clone()));
-    }
-    let has_failed = outcomes.iter().any(|outcome| matches!(outcome, Err(ApplyError::Failed(_))));
-    // Check that the state machine returned one result per command. With a missing or extra result,
-    // callers would get the results of other commands.
-    if count > commands.len() || count < commands.len() && !has_failed && panic.is_none() {
-        return Err(Failure::WrongResultCount { results: count, commands: commands.len() });
-    }
-    for (outcome, (_, at)) in outcomes.into_iter().zip(commands) {
-        let outcome = checked(outcome).map_err(|cause| in_command(*at, cause))?;
-        results.push(outcome.map_err(Error::rejected));
-    }
-    match (panic, commands.get(count)) {
-        (Some(cause), Some((_, at))) => Err(in_command(*at, cause)),
-        (Some(cause), None) => Err(cause),
-        (None, _) => Ok(()),
+    /// Takes the plain commands, applies them in one call, and appends their results.
+    fn apply_plain(&mut self, machine: &mut Machine, plain: &mut Plain<'_>) -> Result<(), Failure> {
+        if plain.is_empty() {
+            return Ok(());
+        }
+        let commands = &std::mem::take(plain);
+        self.results.reserve(commands.len());
+        let mut outcomes = Vec::with_capacity(commands.len());
+        let panic = guarded(|| machine.program.apply_many(commands, &mut outcomes)).err();
+        let count = outcomes.len();
+        if let Some(Err(ApplyError::Failed(reason))) = outcomes.get(commands.len()) {
+            return Err(Failure::MachineFailed(reason.clone()));
+        }
+        let has_failed =
+            outcomes.iter().any(|outcome| matches!(outcome, Err(ApplyError::Failed(_))));
+        // Check that the state machine returned one result per command. With a missing or extra
+        // result, callers would get the results of other commands.
+        if count > commands.len() || count < commands.len() && !has_failed && panic.is_none() {
+            return Err(Failure::WrongResultCount { results: count, commands: commands.len() });
+        }
+        for (outcome, (_, at)) in outcomes.into_iter().zip(commands) {
+            let outcome = checked(outcome).map_err(|cause| in_command(*at, cause))?;
+            if outcome.is_err() {
+                self.note_rejection();
+            }
+            self.results.push(outcome.map_err(Error::rejected));
+        }
+        match (panic, commands.get(count)) {
+            (Some(cause), Some((_, at))) => Err(in_command(*at, cause)),
+            (Some(cause), None) => Err(cause),
+            (None, _) => Ok(()),
+        }
     }
 }
 

@@ -5,7 +5,9 @@ use raftcore::{Index, Position, Term};
 use raftcore_log::SnapshotReader;
 
 use crate::engine::failure::Failure;
+use crate::engine::formats::verdicts::Verdicts;
 use crate::engine::ids::{FolderId, GroupId, MemberId};
+use crate::engine::state::applied::Applied;
 use crate::engine::state::prefix::STUB_START;
 use crate::engine::state::{State, prefix};
 use crate::types::codec::{Put, Take};
@@ -14,17 +16,18 @@ use crate::types::codec::{Put, Take};
 /// reader can tell the flag from the start of the state.
 const STUB_FLAG: u8 = 0;
 
-pub(crate) fn encode(state: &State, is_stub: bool) -> Vec<u8> {
-    let header = prefix::encode(state);
+pub(crate) fn encode(applied: &Applied, is_stub: bool) -> Vec<u8> {
+    let header = prefix::encode(&applied.state, Some(applied.verdicts));
     if is_stub { [&STUB_START[..], &header].concat() } else { header }
 }
 
-/// Reads the header of a snapshot, and leaves the reader at the start of the application state.
-pub(crate) fn read(reader: &mut SnapshotReader) -> Result<State, Failure> {
+/// Reads the header of a snapshot whose last entry is `last`, and leaves the reader at the start of
+/// the application state.
+pub(crate) fn read(reader: &mut SnapshotReader, last: Index) -> Result<(State, Verdicts), Failure> {
     if prefix::is_stub(reader)? {
         reader.seek_to(STUB_START.len() as u64);
     }
-    prefix::read(reader)?.ok_or(Failure::UnknownFormat)
+    prefix::read(reader, last)?.ok_or(Failure::UnknownFormat)
 }
 
 /// Identifies the member to which a durable state machine's persisted state belongs. The fields are
@@ -48,16 +51,17 @@ pub(crate) struct Mark {
     /// The group id. Version 1 of the host's data format did not store it.
     pub(crate) group: Option<GroupId>,
     pub(crate) may_have_stub: bool,
+    pub(crate) verdicts: Verdicts,
 }
 
 impl Mark {
     pub(crate) fn encode(
         owner: Owner,
-        position: Position,
-        state: &State,
+        applied: &Applied,
         group: GroupId,
         may_have_stub: bool,
     ) -> Vec<u8> {
+        let Applied { position, state, verdicts, .. } = applied;
         let mut mark = Vec::new();
         for number in [owner.0, owner.1.0, position.term.0, position.index.0] {
             mark.put_u64(number);
@@ -67,6 +71,7 @@ impl Mark {
         // An unused number, which 0.1.9 expects before the group.
         mark.put_u64(0);
         mark.put_u64(group.0);
+        verdicts.put(&mut mark);
         mark
     }
 
@@ -79,6 +84,7 @@ impl Mark {
         let state = State::decode(&mut from)?;
         let _unused = from.u64();
         let group = from.u64().map(GroupId);
-        Some(Self { owner, position, state, group, may_have_stub })
+        let verdicts = Verdicts::take_or_begin(&mut from, position.index);
+        Some(Self { owner, position, state, group, may_have_stub, verdicts })
     }
 }

@@ -9,6 +9,7 @@ use crate::engine::failure::Failure;
 use crate::engine::formats::FormatVersion;
 use crate::engine::formats::command::MemberRequest;
 use crate::engine::formats::decision::Decision;
+use crate::engine::formats::verdicts::Verdicts;
 use crate::types::error::{Answer, Error, number_answer};
 
 /// The state that results from the applied entries.
@@ -20,6 +21,8 @@ pub(crate) struct Applied {
     /// The Raft configuration after the last applied entry. The Raft node may already have a newer
     /// one.
     pub(crate) configuration: Membership,
+    /// Unlike `state`, this can differ between healthy members.
+    pub(crate) verdicts: Verdicts,
 }
 
 impl Applied {

@@ -1,11 +1,13 @@
 //! The header of a snapshot, which precedes the application's state. The header holds the host's
-//! own replicated state (`State`), encoded and prefixed with its length.
+//! own replicated state (`State`) and the `Verdicts`, encoded and prefixed with their length.
 
 use std::io::{self, Read};
 
+use raftcore::Index;
 use raftcore_log::SnapshotReader;
 
 use super::State;
+use crate::engine::formats::verdicts::Verdicts;
 use crate::types::codec::{Put, Take};
 
 /// Precedes the header in a stub. A whole snapshot begins with the header's length, which is never
@@ -21,21 +23,24 @@ pub(crate) fn is_stub(reader: &mut SnapshotReader) -> io::Result<bool> {
     read.map(|_| start == STUB_START)
 }
 
-pub(crate) fn encode(state: &State) -> Vec<u8> {
+pub(crate) fn encode(state: &State, verdicts: Option<Verdicts>) -> Vec<u8> {
     let mut encoded = Vec::new();
     let mut prefix = Vec::new();
     state.encode(&mut encoded);
+    verdicts.iter().for_each(|verdicts| verdicts.put(&mut encoded));
     prefix.put_bytes(&encoded);
     prefix
 }
 
-/// Reads the host's state from the start of a snapshot. Returns `None` if this release does not
-/// know the state's format.
-pub(crate) fn read(snapshot: &mut dyn Read) -> io::Result<Option<State>> {
+/// Reads the header from the start of a snapshot whose last entry is `last`. Returns `None` if this
+/// release does not know the state's format.
+pub(crate) fn read(snapshot: &mut dyn Read, last: Index) -> io::Result<Option<(State, Verdicts)>> {
     let mut take = |bytes: u32| {
         let mut taken = Vec::new();
         snapshot.take(bytes.into()).read_to_end(&mut taken).map(|_| taken)
     };
     let Some(bytes) = Take(&take(4)?).u32() else { return Ok(None) };
-    Ok(State::decode(&mut Take(&take(bytes)?)))
+    let encoded = take(bytes)?;
+    let mut from = Take(&encoded);
+    Ok(State::decode(&mut from).map(|state| (state, Verdicts::take_or_begin(&mut from, last))))
 }

@@ -199,7 +199,7 @@ impl Target<'_> {
         let mut writer = storage.write_snapshot(position, self.conf_state())?;
         let mut write =
             |bytes: &[u8]| writer.write_all(bytes).map_err(|it| Error::stopped(it.to_string()));
-        write(&prefix::encode(&backup.state))?;
+        write(&prefix::encode(&backup.state, None))?;
         backup.copy(write)?;
         Ok(writer.finish()?)
     }
@@ -245,7 +245,7 @@ fn compare(backup: &mut Opened<'_>, storage: &GroupStorage) -> Result<(), Error>
         stored.by_ref().take(limit as u64).read_to_end(&mut found).map_err(|it| failed(&it))?;
         if found == bytes { Ok(()) } else { Err(occupied(group)) }
     };
-    let start = prefix::encode(&backup.state);
+    let start = prefix::encode(&backup.state, None);
     expect(&start, start.len())?;
     backup.copy(|block| expect(block, block.len()))?;
     expect(&[], 1)

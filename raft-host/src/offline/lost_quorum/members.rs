@@ -24,7 +24,8 @@ impl StoredMembers {
         let snapshot = storage.snapshot()?;
         let mut stored = Self(Applied::default());
         if !snapshot.is_empty() {
-            stored.0.state = read_snapshot_header(&mut storage.open_snapshot(&snapshot)?)?;
+            let reader = &mut storage.open_snapshot(&snapshot)?;
+            (stored.0.state, _) = read_snapshot_header(reader, snapshot.index())?;
         }
         stored.0.configuration = configuration_of(&snapshot.conf_state)?;
         let mut at = snapshot.index();

@@ -37,6 +37,7 @@ impl Running {
         context: &mut Context,
     ) -> Result<(), Failure> {
         let version = self.applied.state.machine_version;
+        self.note_verdicts(&application, context)?;
         application.give_back(&mut self.applied.state);
         self.note_failure(&application, context)?;
         let (last, to_digest) = application.to_digest.take().unwrap_or((Index(u64::MAX), vec![]));

@@ -59,6 +59,7 @@ mod snapshots;
 mod start;
 mod tick;
 mod turn;
+mod verdicts;
 
 use std::time::Duration;
 

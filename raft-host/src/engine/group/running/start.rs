@@ -158,6 +158,7 @@ impl Running {
             None if snapshot.is_empty() => Ok(()),
             None => running.restore(&snapshot, running.storage.open_snapshot(&snapshot), context),
         };
+        let loaded = loaded.and_then(|()| running.expect_verdicts());
         loaded.inspect_err(|_| *machine = running.machine.take())?;
         Ok(running)
     }
@@ -170,7 +171,7 @@ impl Running {
         snapshot: &Snapshot,
         context: &mut Context,
     ) -> Result<(), Failure> {
-        let Mark { owner, position, state, may_have_stub, .. } = mark;
+        let Mark { owner, position, state, may_have_stub, verdicts, .. } = mark;
         self.work.has_former_mark = owner != Owner::new(context.disk.id(), self.own);
         let configuration: Membership = configuration_at(&self.storage, snapshot, position.index)?;
         let entries = position.index.since(snapshot.index());
@@ -190,6 +191,7 @@ impl Running {
         self.clock.observe(state.time, context.now());
         self.applied.position = position;
         self.applied.state = state;
+        self.applied.verdicts = verdicts;
         self.applied.configuration = configuration;
         self.list_members(context);
         self.stagger_snapshots();
