@@ -21,6 +21,7 @@
 //! | `large_states` | a separate run with that option, queued transfers and limited disks |
 //! | `crowd` | a separate run with many groups, whose snapshots wait in queues |
 //! | `founding` | a separate run with orders to found groups, emptied founders and lost frames |
+//! | `releases` | a separate run in which `apply` changes at restarts, without a version |
 //! | `harm`, `latency` | a separate run in which nobody is unwell, and nothing may go wrong |
 //! | `drain` | a separate run with a state that grows and shrinks on limited disks |
 //! | `promises` | a separate run that compares all replies with the disk, and cuts the power |
@@ -40,6 +41,7 @@
 //! | `HOST_SIM_OPERATOR=all,-clock` | Like `all`, but never enables the feature `clock`. |
 //! | `HOST_SIM_OPERATOR=wipe,remove` | Each seed enables exactly these; `none` enables none. |
 //! | `HOST_SIM_OPERATOR=harm` | Runs only the module `harm`; likewise `drain` and `promises`. |
+//! | `HOST_SIM_OPERATOR=releases` | Runs only the module `releases`. |
 //! | `HOST_SIM_OPERATOR=large-states` | Runs only the module `large_states`; likewise `founding`. |
 //! | `HOST_SIM_KEEP_GOING=1` | Continues after a failed seed, and prints a summary by kind. |
 //! | `HOST_SIM_IGNORE=progress,time` | Skips the checks of these kinds, where a run can continue. |
@@ -83,6 +85,7 @@ mod operator;
 mod plan;
 mod progress;
 mod promises;
+mod releases;
 mod rest;
 mod roster;
 mod simulator;
@@ -102,6 +105,7 @@ use harm::Harm;
 use large_states::LargeStates;
 use plan::{Feature, Plan};
 use promises::Promises;
+use releases::Releases;
 use simulator::Simulator;
 use tails::Tails;
 
@@ -117,12 +121,13 @@ fn selection() -> String {
 }
 
 /// The features that only add a separate run, and the selections that run nothing else.
-const SEPARATE_RUNS: [(Feature, &str); 5] = [
+const SEPARATE_RUNS: [(Feature, &str); 6] = [
     (Feature::Harm, "harm"),
     (Feature::Drain, "drain"),
     (Feature::Promises, "promises"),
     (Feature::LargeStates, "large-states"),
     (Feature::Founding, "founding"),
+    (Feature::Releases, "releases"),
 ];
 
 /// Executes one of the `SEPARATE_RUNS`. Returns the number of events, and the run's failure.
@@ -156,6 +161,11 @@ fn run_apart(feature: Feature, seed: u64, trace_level: u64) -> (u64, Result<(), 
             let mut founding = Founding::new(seed, trace_level);
             let result = failure::catch(|| founding.run());
             (founding.events, locate(result, founding.world.now, "founding"))
+        }
+        Feature::Releases => {
+            let mut releases = Releases::new(seed, trace_level);
+            let result = failure::catch(|| releases.run());
+            (releases.events, locate(result, releases.world.now, "releases"))
         }
         _ => unreachable!("{feature:?} has no separate run"),
     }
@@ -290,6 +300,19 @@ fn no_group_is_founded_again_without_an_order() {
             panic!("HOST_SIM_OPERATOR=founding: {}", describe(seed, &failure));
         }
     }
+}
+
+#[test]
+fn a_changed_apply_stops_its_member_or_keeps_every_acknowledged_command() {
+    let mut stops = 0;
+    for seed in 1..=if cfg!(debug_assertions) { 3 } else { 60 } {
+        let mut releases = Releases::new(seed, 0);
+        if let Err(failure) = failure::catch(|| releases.run()) {
+            panic!("HOST_SIM_OPERATOR=releases: {}", describe(seed, &failure));
+        }
+        stops += releases.stops;
+    }
+    assert!(stops > 0, "no release has changed a replay");
 }
 
 /// With this seed, a queued transfer finds a newer snapshot than the one that the node requested.

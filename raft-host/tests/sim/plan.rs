@@ -156,6 +156,8 @@ features! {
     /// A separate run in which any founders lose their folders comes first: see the module
     /// `founding`.
     Founding = ("founding", 50),
+    /// A separate run in which `apply` changes at restarts comes first: see the module `releases`.
+    Releases = ("releases", 25),
 }
 
 /// The features from this position on are drawn from a generator of their own. Add a new feature at

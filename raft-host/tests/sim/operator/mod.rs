@@ -303,6 +303,7 @@ impl Simulator {
             | Feature::Promises
             | Feature::LargeStates
             | Feature::Founding
+            | Feature::Releases
             | Feature::SlowLinks
             | Feature::BigSnapshots
             | Feature::ClusterNames
