@@ -2,6 +2,8 @@
 
 import shutil
 import sqlite3
+import subprocess
+import sys
 import tempfile
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
@@ -45,6 +47,13 @@ def committed(path, statement):
 
 def copy_as_after_a_crash(folder, copy):
     shutil.copytree(folder, copy, ignore=shutil.ignore_patterns("*.sock", "*-shm"))
+
+
+def accept_replay(folder):
+    """Run `raftcore log accept`. A member then replays its log as it does the last batch before a
+    kill: without a record of its verdicts."""
+    tool = [sys.executable, "-c", "from raftcore._tool import main; raise SystemExit(main())"]
+    subprocess.run([*tool, "log", "accept", "log", "--yes"], cwd=folder, check=True)
 
 
 def move_aside(path):

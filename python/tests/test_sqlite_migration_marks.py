@@ -2,7 +2,14 @@
 
 import pytest
 from processes import wait_until
-from sqlite_support import committed, copy_as_after_a_crash, query, started, with_scripts
+from sqlite_support import (
+    accept_replay,
+    committed,
+    copy_as_after_a_crash,
+    query,
+    started,
+    with_scripts,
+)
 
 import raftcore as raft
 
@@ -74,12 +81,24 @@ def acknowledge_rows_around_a_migration_and_lose_the_file(tmp_path):
 @pytest.mark.parametrize("faulty", [Forgetful, Mistaken])
 def test_a_kill_undoes_a_faulty_replay_across_a_migration(tmp_path, faulty):
     acknowledge_rows_around_a_migration_and_lose_the_file(tmp_path)
+    accept_replay(tmp_path / "replaying")
     with started(tmp_path / "replaying", faulty) as group:
         assert query(group, "SELECT * FROM t") == []
         group.propose("pass")
         settle(group)
         copy_as_after_a_crash(tmp_path / "replaying", tmp_path / "killed")
+    accept_replay(tmp_path / "killed")
     with started(tmp_path / "killed", Correct) as group:
+        assert query(group, "SELECT note FROM t") == [("tea",), ("tea",)]
+
+
+def test_a_replay_across_a_migration_that_rejects_a_recorded_row_stops_the_member(tmp_path):
+    acknowledge_rows_around_a_migration_and_lose_the_file(tmp_path)
+    with started(tmp_path / "replaying", Mistaken) as group:
+        assert "Start the program that ran last" in wait_until(
+            "the stop", lambda: group.status().stopped
+        )
+    with started(tmp_path / "replaying", Correct) as group:
         assert query(group, "SELECT note FROM t") == [("tea",), ("tea",)]
 
 
@@ -102,10 +121,12 @@ def test_a_kill_undoes_a_replay_in_doubt_after_another_members_upgrade(tmp_path)
     with started(tmp_path / "good", Correct) as group:
         group.propose(INSERT)
         copy_as_after_a_crash(tmp_path / "good", tmp_path / "replaying")
+    accept_replay(tmp_path / "replaying")
     with started(tmp_path / "replaying", WithoutTrial) as group:
         assert query(group, "SELECT * FROM t") == []
         assert group.upgrade() == 2
         settle(group)
         copy_as_after_a_crash(tmp_path / "replaying", tmp_path / "killed")
+    accept_replay(tmp_path / "killed")
     with started(tmp_path / "killed", Correct) as group:
         assert query(group, "SELECT * FROM t") == [("tea", None)]

@@ -5,7 +5,15 @@ import sqlite3
 import pytest
 from conftest import free_addresses
 from processes import wait_until
-from sqlite_support import Scripted, committed, copy_as_after_a_crash, query, sql, started
+from sqlite_support import (
+    Scripted,
+    accept_replay,
+    committed,
+    copy_as_after_a_crash,
+    query,
+    sql,
+    started,
+)
 
 import raftcore as raft
 
@@ -95,6 +103,8 @@ def acknowledge_a_row_and_crash(tmp_path):
     with started(tmp_path / "good") as group:
         group.propose(f"db.execute({INSERT!r}, ('tea',))")
         copy_as_after_a_crash(tmp_path / "good", tmp_path / "bad")
+    # On a slow machine, the record of this last batch may have got its sync.
+    accept_replay(tmp_path / "bad")
 
 
 def test_rows_that_a_mistaken_program_rejects_in_its_replay_return_after_a_crash(tmp_path):
@@ -105,6 +115,7 @@ def test_rows_that_a_mistaken_program_rejects_in_its_replay_return_after_a_crash
             group.propose(f"db.execute({INSERT!r}, [['list']])")
         group.barrier()
         copy_as_after_a_crash(tmp_path / "bad", tmp_path / "corrected")
+    accept_replay(tmp_path / "corrected")
     with started(tmp_path / "corrected") as group:
         assert query(group, "SELECT note FROM t") == [("tea",)]
 
@@ -135,6 +146,7 @@ def test_those_rows_also_return_after_a_verify(tmp_path):
     with started(tmp_path / "bad", Mistaken) as group:
         assert group.verify().silent == ()
         copy_as_after_a_crash(tmp_path / "bad", tmp_path / "corrected")
+    accept_replay(tmp_path / "corrected")
     with started(tmp_path / "corrected") as group:
         assert query(group, "SELECT note FROM t") == [("tea",)]
 
@@ -172,6 +184,7 @@ def test_after_a_commit_those_rows_return_if_the_file_is_rebuilt(tmp_path):
         assert query(group, "SELECT note FROM t") == []
     for path in (tmp_path / "bad").glob("db*"):
         path.unlink()
+    accept_replay(tmp_path / "bad")
     with started(tmp_path / "bad") as group:
         assert query(group, "SELECT note FROM t") == [("tea",)]
 
