@@ -153,18 +153,20 @@ public:
     }
 
     /// Opens a group with its state machine, which is released when the group or the host closes.
+    /// Each opening needs a new state machine; a reused one is refused.
     result<group> open_group(uint64_t id, std::shared_ptr<state_machine> machine)
     {
         if (raw() == nullptr) return error(RAFTCORE_ERR_NULL, "the host is closed");
         if (machine == nullptr) return error(RAFTCORE_ERR_NULL);
-        if (result<> fits = detail::check_durable_functions(*machine); !fits) return fits.error();
+        detail::claims claims;
+        if (result<> fits = claims.add(machine); !fits) return fits.error();
         auto adapter = std::make_unique<detail::machine_adapter>(machine);
         const raftcore_state_machine table = detail::table_for(*machine, adapter.get());
         // Give up ownership of the adapter: the C library frees it, even if opening the group
         // fails.
         static_cast<void>(adapter.release());
         result<group> opened = detail::make<raftcore_group_open, group>(raw(), id, &table);
-        if (opened) detail::claim(*machine, id);
+        if (opened) claims.keep();
         return opened;
     }
 
@@ -178,10 +180,10 @@ public:
         std::vector<raftcore_state_machine> tables(count);
         std::vector<std::vector<raftcore_address>> members(count);
         std::vector<raftcore_new_group> items(count);
+        detail::claims claims;
         for (size_t i = 0; i < count; i++) {
             if (wanted[i].machine == nullptr) return error(RAFTCORE_ERR_NULL);
-            if (result<> fits = detail::check_durable_functions(*wanted[i].machine); !fits)
-                return fits.error();
+            if (result<> fits = claims.add(wanted[i].machine); !fits) return fits.error();
             adapters[i] = std::make_unique<detail::machine_adapter>(wanted[i].machine);
             tables[i] = detail::table_for(*wanted[i].machine, adapters[i].get());
             members[i] = detail::addresses(wanted[i].members);
@@ -199,7 +201,7 @@ public:
         const raftcore_new_groups list{items.data(), count, sizeof(raftcore_new_group)};
         const result<> opened = detail::act<raftcore_group_open_many>(raw(), &list, handles.data());
         if (!opened) return opened.error();
-        for (const new_group &it : wanted) detail::claim(*it.machine, it.id);
+        claims.keep();
         for (const group::pointer handle : handles) groups.emplace_back(handle);
         return result<std::vector<group>>(std::move(groups));
     }

@@ -7,8 +7,10 @@
 #include <raftcore/state_machine.hpp>
 
 #include <cstring>
+#include <memory>
 #include <string>
 #include <type_traits>
+#include <vector>
 
 namespace raftcore::detail {
 
@@ -168,17 +170,36 @@ template <class Machine> void check_functions() noexcept
 
 #undef RAFTCORE_CHECK_FUNCTION
 
-/// Marks a state machine object as in use by a group. Prints a warning if the same object was
-/// already passed to a group before.
-inline void claim(state_machine &machine, uint64_t group) noexcept
-{
-    if (!machine.raftcore_use_.is_set.exchange(true)) return;
-    std::fprintf(stderr,
-                 "raftcore: group %llu: this state machine was already given to a group, so it "
-                 "may receive commands twice: make a new state machine each time you open a "
-                 "group\n",
-                 static_cast<unsigned long long>(group));
-}
+/// The state machines of one opening. If that fails, those that have applied nothing may be used
+/// again.
+class claims {
+public:
+    claims() = default;
+    claims(const claims &) = delete;
+    claims &operator=(const claims &) = delete;
+    ~claims()
+    {
+        for (const auto &machine : machines_)
+            if (!use_of(*machine).has_applied) use_of(*machine).is_claimed = false;
+    }
+
+    /// Checks a state machine, and refuses one that was given to a group before.
+    result<> add(const std::shared_ptr<state_machine> &machine)
+    {
+        if (result<> fits = check_durable_functions(*machine); !fits) return fits;
+        if (use_of(*machine).is_claimed.exchange(true))
+            return error(RAFTCORE_ERR_MISUSE,
+                         "this state machine was given to a group before, so it would get "
+                         "commands twice: make a new one each time you open a group");
+        machines_.push_back(machine);
+        return {};
+    }
+    /// Called when the opening has succeeded.
+    void keep() noexcept { machines_.clear(); }
+
+private:
+    std::vector<std::shared_ptr<state_machine>> machines_;
+};
 
 } // namespace raftcore::detail
 

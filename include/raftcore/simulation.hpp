@@ -134,9 +134,10 @@ private:
             const std::shared_ptr<Machine> machine = self.make(id);
             if (machine == nullptr) return;
             detail::check_functions<Machine>();
-            self.checked = detail::check_durable_functions(*machine);
+            detail::claims claims;
+            self.checked = claims.add(machine);
             if (!self.checked) return;
-            detail::claim(*machine, 1);
+            claims.keep();
             self.machines[id] = machine;
             self.table = detail::table_for(*machine, new adapter(machine, self));
             self.table.finalizer = [](void *done) noexcept { delete adapter::from(done); };

@@ -59,15 +59,16 @@ private:
 class state_machine;
 
 namespace detail {
-/// A flag that records whether a group uses or has used a state machine object. Copying the state
-/// machine does not copy the flag.
+/// Records whether a state machine object was given to a group, and whether that has applied
+/// anything. Copying the state machine does not copy the flags.
 struct use_mark {
     use_mark() = default;
     use_mark(const use_mark &) noexcept {}
     use_mark &operator=(const use_mark &) noexcept { return *this; }
-    std::atomic<bool> is_set{false};
+    std::atomic<bool> is_claimed{false};
+    std::atomic<bool> has_applied{false};
 };
-inline void claim(state_machine &machine, uint64_t group) noexcept;
+inline use_mark &use_of(state_machine &machine) noexcept;
 inline bool has_readable_table(const state_machine &machine) noexcept;
 
 /// Runs application code, and passes the message of any exception to `report`.
@@ -182,13 +183,15 @@ public:
     virtual std::function<void(std::ostream &)> freeze_digest() const { return {}; }
 
 private:
-    friend void detail::claim(state_machine &, uint64_t) noexcept;
+    friend detail::use_mark &detail::use_of(state_machine &) noexcept;
     friend bool detail::has_readable_table(const state_machine &) noexcept;
     virtual void raftcore_never_overridden() const {}
     detail::use_mark raftcore_use_;
 };
 
 namespace detail {
+inline use_mark &use_of(state_machine &machine) noexcept { return machine.raftcore_use_; }
+
 /// Runs an application callback. Any exception from it is written to standard error, because no
 /// caller could catch it.
 template <class Act> void notify(const char *receiver, Act act) noexcept
@@ -338,6 +341,7 @@ private:
         machine_adapter &self = *static_cast<machine_adapter *>(it);
         std::vector<applied> &results = self.results_;
         results.clear();
+        use_of(of(it)).has_applied.store(true, std::memory_order_relaxed);
         catching(
             [&] {
                 self.commands_.clear();
@@ -368,6 +372,7 @@ private:
     }
     static status on_deadline(void *it, const raftcore_command *at) noexcept
     {
+        use_of(of(it)).has_applied.store(true, std::memory_order_relaxed);
         return guarded([=] { of(it).on_deadline(position_of(*at)); });
     }
     static status on_version(void *it, uint32_t version) noexcept

@@ -161,6 +161,11 @@ static void a_durable_state_is_not_applied_again(const temporary &root)
 {
     auto machine = std::make_shared<durable>();
     for (int start = 0; start < 2; ++start) {
+        // Each start has a new object on the same database.
+        const auto last = std::exchange(machine, std::make_shared<durable>());
+        machine->text = last->text;
+        machine->commands = last->commands;
+        machine->mark = last->mark;
         host all = host::open(root / "durable", alone()).value();
         group jobs = all.open_group(1, machine).value();
         CHECK(jobs.propose("a").value() == std::to_string(start));
@@ -184,6 +189,22 @@ static void mistakes_are_refused(const temporary &root)
     FAILS(all.open_group(2, std::make_shared<list>()), RAFTCORE_ERR_NULL);
     OK(moved.close());
     CHECK(raftcore::recover_lost_quorum({root / "mistakes"}).value().empty());
+}
+
+static void a_reused_state_machine_is_refused(const temporary &root)
+{
+    const auto used = std::make_shared<list>(), spare = std::make_shared<list>();
+    host all = host::open(root / "reused", alone()).value();
+    OK(all.open_group(1, used).value().propose("once"));
+    FAILS(all.open_group(2, used), RAFTCORE_ERR_MISUSE);
+    const std::vector<raftcore::new_group> both{{2, spare, {}}, {3, spare, {}}};
+    FAILS(all.open_groups(both), RAFTCORE_ERR_MISUSE);
+    OK(all.close());
+    all = host::open(root / "reused", alone()).value();
+    FAILS(all.open_group(1, used), RAFTCORE_ERR_MISUSE);
+    // A failed opening does not use an object up.
+    CHECK(!all.open_group(0, spare));
+    CHECK(all.open_group(1, spare).value().read().value() == "once\n");
 }
 
 static void bad_preferred_leaders_are_refused(const temporary &root)
@@ -474,17 +495,8 @@ struct mistaken : list {
 };
 #pragma GCC diagnostic pop
 
-static void misdeclared_state_machine_gets_a_warning(const temporary &root)
+static void misdeclared_state_machine_gets_a_warning()
 {
-    raftcore::host_options options = alone();
-    options.on_event = [](const raftcore_event &) {};
-    host all = host::open(root / "warned", options).value();
-    const auto opening = [&](uint64_t id, auto machine) {
-        return warnings_of([&] { all.open_group(id, machine).ignore(); });
-    };
-    const auto machine = std::make_shared<list>();
-    CHECK(opening(0, machine).empty() && opening(1, machine).empty());
-    CHECK(opening(2, machine).find("make a new state machine") != std::string::npos);
     const std::string said = warnings_of([] {
         const auto make = [](uint64_t) { return std::make_shared<mistaken>(); };
         raftcore::simulation<mistaken>::create({/* seed */ 7}, make).ignore();
@@ -581,6 +593,7 @@ int main()
     no_caller_gets_the_result_of_another_command(root);
     a_durable_state_is_not_applied_again(root);
     mistakes_are_refused(root);
+    a_reused_state_machine_is_refused(root);
     bad_preferred_leaders_are_refused(root);
     members_and_sessions_have_futures(root);
     a_host_that_is_destroyed_in_a_callback_closes(root);
@@ -589,7 +602,7 @@ int main()
     a_backup_becomes_a_new_cluster_unless_a_stream_fails(root);
     the_failed_command_of_a_batch_is_named(root);
     long_failure_reason_is_not_truncated(root);
-    misdeclared_state_machine_gets_a_warning(root);
+    misdeclared_state_machine_gets_a_warning();
     a_restore_that_leaves_its_stream_failed_stops_the_member(root);
     overrides_that_call_the_defaults_get_no_warning_and_no_extra_call(root);
     stop_signal_wait_with_max_timeout_does_not_overflow();
