@@ -95,7 +95,7 @@ def test_a_kill_undoes_a_faulty_replay_across_a_migration(tmp_path, faulty):
 def test_a_replay_across_a_migration_that_rejects_a_recorded_row_stops_the_member(tmp_path):
     acknowledge_rows_around_a_migration_and_lose_the_file(tmp_path)
     with started(tmp_path / "replaying", Mistaken) as group:
-        assert "Start the program that ran last" in wait_until(
+        assert "start the program that ran last" in wait_until(
             "the stop", lambda: group.status().stopped
         )
     with started(tmp_path / "replaying", Correct) as group:

@@ -201,12 +201,15 @@ fn write_changed_verdicts(
     };
     write!(
         f,
-        "of the commands {} to {}, this program {change} than the member's last run did. Start \
-         the program that ran last. Then give the change a version, or take a snapshot before it. \
-         To keep the new verdicts instead, which can lose acknowledged commands, stop the host \
-         and run `raftcore log accept FOLDER`. If the previous program stops too, the record \
-         came from a faulty replay of the last batch, and `log accept` is right. If `apply` has \
-         not changed, it is not deterministic: restart no other member. See \"A changed `apply`\" \
+        "of the commands {} to {}, this program {change} than the member's last run did. If this \
+         is a new release, start the program that ran last. Then give the change a version. Or \
+         take snapshots before it: pause the writes until all members have the change, and first \
+         run `raftcore verify` and then `raftcore snapshot` on every member, and both again. \
+         `raftcore log accept FOLDER` keeps this program's verdicts instead, which can lose \
+         acknowledged commands. But if you have gone back, and this is the previous program, \
+         `log accept` is right: the record came from the faulty release, as from its replay of \
+         the last batch. Then start this program, and run `raftcore verify`. If `apply` has not \
+         changed, restart no other member: it may not be deterministic. See \"A changed `apply`\" \
          in the guide (docs/src/host-repairs.md)",
         commands.start(),
         commands.end()

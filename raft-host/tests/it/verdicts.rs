@@ -62,7 +62,7 @@ fn a_stricter_program_stops_without_a_quorum_and_the_previous_one_has_all_comman
         let reason = stop_reason(&engines, host);
         assert!(reason.starts_with("of the commands 1 to 3, this program rejects 1 more"));
         // That much is left in C.
-        assert!(reason[..255].contains("Start the program that ran last"));
+        assert!(reason[..255].contains("start the program that ran last"));
         engines.stop(host);
     }
     (1..=3).for_each(|host| start(&mut engines, host, false));
@@ -221,7 +221,7 @@ fn after_a_faulty_replay_of_the_last_batch_the_previous_program_needs_an_accept(
     assert_eq!(engines.commands(1), "");
     engines.run(2 * ELECTION_TIMEOUT);
     restart(&mut engines, 1, false);
-    assert!(stop_reason(&engines, 1).contains("If the previous program stops too"));
+    assert!(stop_reason(&engines, 1).contains("previous program, `log accept` is right"));
     engines.stop(1);
     accept(&engines, 1);
     start(&mut engines, 1, false);
@@ -229,11 +229,27 @@ fn after_a_faulty_replay_of_the_last_batch_the_previous_program_needs_an_accept(
 }
 
 #[test]
+fn going_back_from_a_rollout_under_writes_needs_an_accept() {
+    let mut engines = Engines::founded(3);
+    engines.write(1, "a");
+    restart(&mut engines, 3, true);
+    engines.write(1, LONG);
+    assert_eq!(engines.commands(3), "a");
+    engines.run(2 * ELECTION_TIMEOUT);
+    restart(&mut engines, 3, false);
+    assert!(stop_reason(&engines, 3).contains("previous program, `log accept` is right"));
+    engines.stop(3);
+    accept(&engines, 3);
+    start(&mut engines, 3, false);
+    assert_eq!(engines.commands(3), format!("a {LONG}"));
+}
+
+#[test]
 fn a_command_that_longer_results_crowd_out_of_the_request_ids_counts_as_rejected() {
     let mut engines = Engines::founded_with(1, 1, |options| options.max_request_bytes = 4096);
     // Each request takes 200 bytes, its id and its result.
     for id in 0..20u8 {
-        let call = engines.ask(1, Ask::ProposeOnce { id: [id].into(), command: [b'x'].into() });
+        let call = engines.ask(1, Ask::ProposeOnce { id: [id].into(), command: (*b"x").into() });
         engines.wait(call).unwrap();
     }
     engines.run(2 * ELECTION_TIMEOUT);
