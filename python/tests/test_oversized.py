@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import attrs
 import msgspec
 import pydantic
 import pytest
@@ -56,7 +57,17 @@ class Page:
     rows: list[Sparse]
 
 
-CODEC = MsgspecCodec(Box, Model, Page, Shortened, Indexed)
+@attrs.define
+class Attributes:
+    content: Any
+
+
+@dataclass
+class Holder:
+    held: Attributes
+
+
+CODEC = MsgspecCodec(Box, Holder, Model, Page, Shortened, Indexed)
 
 
 class Sink(raft.ReplicatedObject, codec=CODEC):
@@ -95,6 +106,7 @@ def oversized():
     for many in ([MEGABYTE] * 4000, doubled(list), doubled(tuple)):
         yield from (many, Box(many), Model(content=many), Model(extra=many))
     yield from (doubled(list, 90), Box(doubled(list, 5000)), Box(frozendict(a=doubled(list))))
+    yield Holder(Attributes(doubled(list)))
     yield from ([Box(MEGABYTE)] * 4000, [1 << 8_000_000] * 4000)
     yield from ({(MEGABYTE, number) for number in range(4000)}, {(MEGABYTE,) * 4000: 0})
 

@@ -57,6 +57,14 @@ class NeverSaves(Freezes):
         raise NotImplementedError
 
 
+class SavesOtherBytes(Freezes):
+    def save(self):
+        return "\n".join(self.names).encode()
+
+    def restore(self, snapshot):
+        self.names = snapshot.decode().splitlines()
+
+
 class FreezesACopy(Names):
     def freeze(self):
         return copy.deepcopy(self).save_to
@@ -150,13 +158,32 @@ def test_the_cure_for_a_restore_that_parses_the_bytes_works(tmp_path):
 
 
 @pytest.mark.parametrize(
-    "kind", [Freezes, KeepsWhatItGets, FailsOnBytes, FreezesOnlyNames, NeverSaves]
+    "kind", [Freezes, KeepsWhatItGets, FailsOnBytes, FreezesOnlyNames, NeverSaves, SavesOtherBytes]
 )
 def test_a_format_that_only_freeze_knows_stops_the_restore_and_the_cure_reads_it(tmp_path, kind):
     run(tmp_path, kind, "ada")
     with pytest.raises(raft.StoppedError, match=f"{kind.__name__} has freeze but no restore_from"):
         run(tmp_path, kind)
     assert run(tmp_path, cured(kind)) == ["ada"]
+
+
+def test_the_cure_for_frozen_bytes_that_differ_in_each_call_works(tmp_path):
+    class Salted(Names):
+        def freeze(self):
+            data = json.dumps([os.urandom(8).hex(), self.names]).encode()
+            return lambda file: file.write(data)
+
+        def restore(self, snapshot):
+            self.names = json.loads(snapshot)[1]
+
+    class Cured(Salted):
+        def restore_from(self, file):
+            self.restore(file.read())
+
+    run(tmp_path, Salted, "ada")
+    with pytest.raises(raft.StoppedError, match=r"call `self.restore\(file.read\(\)\)`"):
+        run(tmp_path, Salted)
+    assert run(tmp_path, Cured) == ["ada"]
 
 
 def test_the_kit_finds_a_format_that_only_freeze_knows():

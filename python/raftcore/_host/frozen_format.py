@@ -32,9 +32,11 @@ def restore_raw(machine: _Machine, data: bytes, *, is_durable: bool) -> None:
 def _keeps_format_of_save(machine: _Machine, *, is_durable: bool) -> bool:
     """Whether the present state shows that `freeze` writes what `save_to` would."""
     try:
-        if isinstance(machine.save(), bytes):
-            return True
+        saved = machine.save()
         written = _frozen_bytes(machine)
+        if isinstance(saved, bytes):
+            # Bytes that differ in each call, as encrypted ones do, cannot be compared.
+            return written in (None, saved) or machine.save() != saved
     except Exception:
         # A durable state machine may rely on the `persist` that precedes its snapshots.
         return is_durable
@@ -55,6 +57,6 @@ def _is_raw(data: bytes) -> bool:
 def _refusal(machine: _Machine, outcome: str) -> TypeError:
     return TypeError(
         f"{type(machine).__qualname__} has freeze but no restore_from, so `restore` got the raw "
-        f"bytes of a snapshot, and {outcome}: implement a restore_from that reads them. The "
-        "snapshot is unchanged"
+        f"bytes of a snapshot, and {outcome}: implement a restore_from that reads them. If "
+        "`restore` parses them, call `self.restore(file.read())` there. The snapshot is unchanged"
     )

@@ -55,6 +55,9 @@ def _stored_parts(value: Any) -> Iterable[Any]:
     if (fields := _stored_fields(kind)) is None:
         if issubclass(kind, (dict, frozendict)):
             return chain(value, value.values())
+        if attributes := getattr(kind, "__attrs_attrs__", None):
+            # msgspec leaves out the private ones.
+            return [getattr(value, it.name, None) for it in attributes if it.name[0] != "_"]
         return value if issubclass(kind, (list, tuple, set, frozenset, deque)) else ()
     stored: list[Any] = []
     for field in fields:
