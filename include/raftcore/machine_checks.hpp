@@ -170,8 +170,7 @@ template <class Machine> void check_functions() noexcept
 
 #undef RAFTCORE_CHECK_FUNCTION
 
-/// The state machines of one opening. If that fails, those that have applied nothing may be used
-/// again.
+/// The state machines of one opening. If that fails, those that are unchanged may be used again.
 class claims {
 public:
     claims() = default;
@@ -180,7 +179,7 @@ public:
     ~claims()
     {
         for (const auto &machine : machines_)
-            if (!use_of(*machine).has_applied) use_of(*machine).is_claimed = false;
+            if (!use_of(*machine).is_changed) use_of(*machine).is_claimed = false;
     }
 
     /// Checks a state machine, and refuses one that was given to a group before.

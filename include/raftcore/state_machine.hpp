@@ -59,14 +59,14 @@ private:
 class state_machine;
 
 namespace detail {
-/// Records whether a state machine object was given to a group, and whether that has applied
-/// anything. Copying the state machine does not copy the flags.
+/// Records whether a state machine object was given to a group, and whether that has changed
+/// it. Copying the state machine does not copy the flags.
 struct use_mark {
     use_mark() = default;
     use_mark(const use_mark &) noexcept {}
     use_mark &operator=(const use_mark &) noexcept { return *this; }
     std::atomic<bool> is_claimed{false};
-    std::atomic<bool> has_applied{false};
+    std::atomic<bool> is_changed{false};
 };
 inline use_mark &use_of(state_machine &machine) noexcept;
 inline bool has_readable_table(const state_machine &machine) noexcept;
@@ -297,6 +297,10 @@ private:
     {
         return *static_cast<machine_adapter *>(it)->machine_;
     }
+    static void note_change(void *it) noexcept
+    {
+        use_of(of(it)).is_changed.store(true, std::memory_order_relaxed);
+    }
     static position position_of(const raftcore_command &command) noexcept
     {
         return {command.index, std::chrono::microseconds(command.time_us), command.term};
@@ -341,7 +345,7 @@ private:
         machine_adapter &self = *static_cast<machine_adapter *>(it);
         std::vector<applied> &results = self.results_;
         results.clear();
-        use_of(of(it)).has_applied.store(true, std::memory_order_relaxed);
+        note_change(it);
         catching(
             [&] {
                 self.commands_.clear();
@@ -372,11 +376,12 @@ private:
     }
     static status on_deadline(void *it, const raftcore_command *at) noexcept
     {
-        use_of(of(it)).has_applied.store(true, std::memory_order_relaxed);
+        note_change(it);
         return guarded([=] { of(it).on_deadline(position_of(*at)); });
     }
     static status on_version(void *it, uint32_t version) noexcept
     {
+        note_change(it);
         return guarded([=] { of(it).on_version(version); });
     }
     static status state_digest(void *it, raftcore_output *to) noexcept
@@ -392,6 +397,7 @@ private:
     }
     static status restore(void *it, raftcore_input *from) noexcept
     {
+        note_change(it);
         return guarded([=] {
             input_buffer buffer(from);
             std::istream in(&buffer);

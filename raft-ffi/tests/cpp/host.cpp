@@ -535,6 +535,9 @@ static void a_restore_that_leaves_its_stream_failed_stops_the_member(const tempo
     CHECK(failure_of(breaking).contains("failed before the snapshot's end"));
     CHECK(failure_of(words).empty());
     all = host::open(root / "parsed", alone()).value();
+    const auto half_restored = std::make_shared<parsing>(numbers);
+    CHECK(!all.open_group(1, half_restored));
+    FAILS(all.open_group(2, half_restored), RAFTCORE_ERR_MISUSE);
     CHECK(all.open_group(1, std::make_shared<list>()).value().read().value() == "1\ntwo\n3\n");
 }
 
