@@ -37,8 +37,8 @@ type NewGroup struct {
 // state is restored, but does not wait for a leader.
 //
 // Pass a new state machine each time a group is opened, because the host applies the group's log to
-// the state machine. One that was passed to any group before, even to one that is now closed, is
-// refused with [ErrMisuse], unless that opening failed before it changed the state.
+// the state machine. A pointer or map that was passed to any group before, even to one that is now
+// closed, is refused with [ErrMisuse], unless that opening failed before it changed the state.
 func (h *Host) Group(id uint64, machine StateMachine) (*Group, error) {
 	groups, err := h.Groups(NewGroup{ID: id, Machine: machine})
 	if err != nil {

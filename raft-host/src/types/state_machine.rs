@@ -93,8 +93,8 @@ pub trait StateMachine: Send {
     }
 
     /// Returns the `mark` that the last successful [`persist`](Self::persist) stored. The host
-    /// calls this once at startup. The mark identifies a log position, and the host reapplies the
-    /// commands after that position.
+    /// calls this at startup, and may call it once more to check the first `persist`. The mark
+    /// identifies a log position, and the host reapplies the commands after that position.
     ///
     /// Implement both methods or neither. A durable state machine without this one is refused when
     /// its group opens. With only this one, the member stops when `persist` is first due.
