@@ -91,6 +91,27 @@ class SavesNoneAtFirst(SavesBytes, FreezesACopy):
         return super().save() if self.names else None
 
 
+class CannotSaveAtFirst(SavesBytes, FreezesACopy):
+    def save(self):
+        assert self.names
+        return super().save()
+
+
+class FreezesInAnotherOrder(Names):
+    """The order of a set can differ in a copy, and after a restore."""
+
+    def save(self):
+        return json.dumps({"names": self.names, "set": ["a", "b", "c"]}).encode()
+
+    def freeze(self):
+        order = ["a", "c", "b"] if hasattr(self, "is_restored") else ["c", "b", "a"]
+        data = json.dumps({"names": self.names, "set": order}).encode()
+        return lambda file: file.write(data)
+
+    def restore(self, snapshot):
+        self.names, self.is_restored = json.loads(snapshot)["names"], True
+
+
 class SavedBytesEarlier(SavesBytes, FreezesACopy):
     save = Names.save
 
@@ -201,6 +222,8 @@ def test_the_kit_finds_a_format_that_only_freeze_knows():
         (SavesBytes, SavesBytes),
         (FreezesBytes, FreezesBytes),
         (SavesNoneAtFirst, SavesNoneAtFirst),
+        (CannotSaveAtFirst, CannotSaveAtFirst),
+        (FreezesInAnotherOrder, FreezesInAnotherOrder),
         (SavesBytes, SavedBytesEarlier),
         (ParsesFrozenBytes, ParsesFrozenBytes),
         (SavesOnlyAfterPersist, SavesOnlyAfterPersist),

@@ -22,6 +22,9 @@ def restore_raw(machine: _Machine, data: bytes, *, is_durable: bool) -> None:
         return
     try:
         call_restore(machine, data)
+        # `save` may have failed only because the state was still empty.
+        if _keeps_format_of_save(machine, is_durable=False):
+            return
         again = _frozen_bytes(machine)
     except Exception as error:
         raise _refusal(machine, f"could not use them ({error})") from error
@@ -35,8 +38,9 @@ def _keeps_format_of_save(machine: _Machine, *, is_durable: bool) -> bool:
         saved = machine.save()
         written = _frozen_bytes(machine)
         if isinstance(saved, bytes):
-            # Bytes that differ in each call, as encrypted ones do, cannot be compared.
-            return written in (None, saved) or machine.save() != saved
+            # A copy may write its sets in another order, so only the length counts. Bytes that
+            # differ in each call, as those with a time do, cannot be compared.
+            return written is None or len(written) == len(saved) or machine.save() != saved
     except Exception:
         # A durable state machine may rely on the `persist` that precedes its snapshots.
         return is_durable
