@@ -405,7 +405,7 @@ private:
             // A loop that reads until the end fails there, and is correct.
             if (in.bad() || (in.fail() && !in.eof()))
                 fail("it left its stream failed before the snapshot's end: let it read all that "
-                     "`save` wrote, in the same locale");
+                     "`save` wrote, in the same locale, or call `clear` after an intended failure");
         });
     }
     template <writer (state_machine::*take)() const, bool is_buffered>
