@@ -57,7 +57,7 @@ class Page:
     rows: list[Sparse]
 
 
-@attrs.define
+@attrs.define(slots=False)
 class Attributes:
     content: Any
 
@@ -106,7 +106,9 @@ def oversized():
     for many in ([MEGABYTE] * 4000, doubled(list), doubled(tuple)):
         yield from (many, Box(many), Model(content=many), Model(extra=many))
     yield from (doubled(list, 90), Box(doubled(list, 5000)), Box(frozendict(a=doubled(list))))
-    yield Holder(Attributes(doubled(list)))
+    undeclared = Attributes(None)
+    undeclared.more = doubled(list)
+    yield from (Holder(Attributes(doubled(list))), Holder(undeclared))
     yield from ([Box(MEGABYTE)] * 4000, [1 << 8_000_000] * 4000)
     yield from ({(MEGABYTE, number) for number in range(4000)}, {(MEGABYTE,) * 4000: 0})
 

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from itertools import chain
 from typing import Any
 
-from .parts import per_type
+from .parts import other_attributes, per_type
 from .records import Field, record_of
 
 #: A node of the exact form has at least a header and the name of its kind, and a reference to it.
@@ -55,9 +55,10 @@ def _stored_parts(value: Any) -> Iterable[Any]:
     if (fields := _stored_fields(kind)) is None:
         if issubclass(kind, (dict, frozendict)):
             return chain(value, value.values())
-        if attributes := getattr(kind, "__attrs_attrs__", None):
-            # msgspec leaves out the private ones.
-            return [getattr(value, it.name, None) for it in attributes if it.name[0] != "_"]
+        if hasattr(kind, "__attrs_attrs__"):
+            # msgspec leaves out the private attributes.
+            attributes = other_attributes(value, {})
+            return [it for name, it in attributes.items() if not name.startswith("_")]
         return value if issubclass(kind, (list, tuple, set, frozenset, deque)) else ()
     stored: list[Any] = []
     for field in fields:
