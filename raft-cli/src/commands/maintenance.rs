@@ -106,10 +106,11 @@ fn advice(group: u64, found: &Value, lacks_majority: bool) -> String {
     };
     format!(
         "the state differs on {hosts} in group {group}{undecided}. Restart nothing, pause a \
-         rollout, and block the clients. If `save` omits a field, read that field out.{stopped} \
-         Then back up every member, but only as \"States that differ\" in the guide \
-         (docs/src/host-repairs.md) says. One cause is an `apply` that has changed without a \
-         version. Equal states that save different bytes only need `state_digest`"
+         rollout, and block the clients. If `apply` has changed without a version, first read \
+         \"A changed `apply`\" in docs/src/host-repairs.md. If `save` omits a field, read that \
+         field out.{stopped} Then back up every member, but only as \"States that differ\" in the \
+         guide (docs/src/host-repairs.md) says. Equal states that save different bytes only need \
+         `state_digest`"
     )
 }
 

@@ -204,13 +204,14 @@ fn write_changed_verdicts(
         "of the commands {} to {}, this program {change} than the member's last run did. If this \
          is a new release, start the program that ran last. Then give the change a version. Or \
          take snapshots before it: pause the writes until all members have the change, and first \
-         run `raftcore verify` and then `raftcore snapshot` on every member, and both again. \
-         `raftcore log accept FOLDER` keeps this program's verdicts instead, which can lose \
-         acknowledged commands. But if you have gone back, and this is the previous program, \
-         `log accept` is right: the record came from the faulty release, as from its replay of \
-         the last batch. Then start this program, and run `raftcore verify`. If `apply` has not \
-         changed, restart no other member: it may not be deterministic. See \"A changed `apply`\" \
-         in the guide (docs/src/host-repairs.md)",
+         run `raftcore verify`, `raftcore snapshot` on every member, `verify` again and \
+         `snapshot` again. Or run `raftcore log accept FOLDER`, which keeps this program's \
+         verdicts and can lose acknowledged commands. If this is the previous program, the record \
+         came from the faulty release, as from its replay of the last batch. `log accept` is then \
+         right, unless clients have written through that release: then going back is a change \
+         too, and needs the snapshots. Finally run `raftcore verify`. If `apply` has not changed, \
+         restart no other member: it may not be deterministic. See \"A changed `apply`\" in the \
+         guide (docs/src/host-repairs.md)",
         commands.start(),
         commands.end()
     )

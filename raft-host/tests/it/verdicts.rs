@@ -221,7 +221,7 @@ fn after_a_faulty_replay_of_the_last_batch_the_previous_program_needs_an_accept(
     assert_eq!(engines.commands(1), "");
     engines.run(2 * ELECTION_TIMEOUT);
     restart(&mut engines, 1, false);
-    assert!(stop_reason(&engines, 1).contains("previous program, `log accept` is right"));
+    assert!(stop_reason(&engines, 1).contains("`log accept` is then right"));
     engines.stop(1);
     accept(&engines, 1);
     start(&mut engines, 1, false);
@@ -237,7 +237,7 @@ fn going_back_from_a_rollout_under_writes_needs_an_accept() {
     assert_eq!(engines.commands(3), "a");
     engines.run(2 * ELECTION_TIMEOUT);
     restart(&mut engines, 3, false);
-    assert!(stop_reason(&engines, 3).contains("previous program, `log accept` is right"));
+    assert!(stop_reason(&engines, 3).contains("`log accept` is then right"));
     engines.stop(3);
     accept(&engines, 3);
     start(&mut engines, 3, false);

@@ -127,6 +127,19 @@ class Sqlite(differing.Orders):
         self.start(*HOSTS)
         self.expect_cure()
 
+    def test_going_back_after_snapshots_keeps_what_the_faulty_release_has_answered(self) -> None:
+        self.start(*HOSTS, bug=BUG, NO_CHECKS="1")
+        self.acknowledged["tea"] = self.cluster[1].call("set tea 1")
+        self.assertEqual(self.cluster[1].call("set tea too-long"), "too long")
+        time.sleep(RECORD_SECONDS)
+        self.cluster.kill(*HOSTS)
+        self.expect_stop(1, bug="none", change="accepts 1 more")
+        self.start(*HOSTS, bug=BUG)
+        self.take_snapshots(*HOSTS)
+        self.cluster.kill(*HOSTS)
+        self.start(*HOSTS)
+        self.expect_cure()
+
     def test_a_member_that_cannot_rebuild_its_database_gets_a_new_disk(self) -> None:
         self.acknowledge_long_keys()
         self.roll(*HOSTS, bug=BUG)
