@@ -60,6 +60,7 @@
 //! | Calls fail with `NotAccepted` long after an overload, when `stays-behind` meets `long-queue`. A trailing member steers its window by a wait that other hosts cause, so its own queue does not shrink. | `overload,slow-apply,add` | 77, at 4728b4e8 |
 //! | A command's `at.time` is minutes behind, although most clocks are right. A restarted leader stamps an entry just after it has lost its connections, and so continues from the last timestamp in its log, as `host-limits.md` allows. | `all,on-demand,-harm,-drain,-promises,-many-groups,-large-states` | 519, at 4728b4e8 |
 //! | A restore refuses the folder of an emptied sole founder, which only waits for an order. Restore into an empty folder, as it advises. | `all` | 165, at 300dcf77 |
+//! | A recovery loses a command that the only survivor had applied. The power failed before its sync, so only the lost hosts had it, as `lost-quorum.md` allows. | `all` | 149293, at b37bf2ad |
 
 mod clients;
 mod competition;
