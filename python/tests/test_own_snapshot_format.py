@@ -59,16 +59,10 @@ class NeverSaves(Freezes):
 
 class SavesOtherBytes(Freezes):
     def save(self):
-        return "".join(f"{name}\n" for name in self.names).encode()
+        return "\n".join(self.names).encode()
 
     def restore(self, snapshot):
         self.names = snapshot.decode().splitlines()
-
-
-class PicklesWhatItGets(KeepsWhatItGets):
-    def freeze(self):
-        data = pickle.dumps(self.names)
-        return lambda file: file.write(data)
 
 
 class FreezesACopy(Names):
@@ -116,20 +110,6 @@ class FreezesInAnotherOrder(Names):
 
     def restore(self, snapshot):
         self.names, self.is_restored = json.loads(snapshot)["names"], True
-
-
-class SavesJson(Names):
-    def save(self):
-        return json.dumps({"names": self.names}).encode()
-
-    def restore(self, snapshot):
-        self.names = json.loads(snapshot)["names"]
-
-
-class FreezesCompactJson(SavesJson):
-    def freeze(self):
-        data = json.dumps({"names": self.names}, separators=(",", ":")).encode()
-        return lambda file: file.write(data)
 
 
 class SavedBytesEarlier(SavesBytes, FreezesACopy):
@@ -208,12 +188,6 @@ def test_a_format_that_only_freeze_knows_stops_the_restore_and_the_cure_reads_it
     assert run(tmp_path, cured(kind)) == ["ada"]
 
 
-def test_a_save_that_returns_the_bytes_of_its_restore_proves_nothing(tmp_path):
-    run(tmp_path, PicklesWhatItGets, "ada")
-    with pytest.raises(raft.StoppedError, match="has freeze but no restore_from"):
-        run(tmp_path, PicklesWhatItGets)
-
-
 def test_the_cure_for_frozen_bytes_that_differ_in_each_call_works(tmp_path):
     class Salted(Names):
         def freeze(self):
@@ -250,7 +224,6 @@ def test_the_kit_finds_a_format_that_only_freeze_knows():
         (SavesNoneAtFirst, SavesNoneAtFirst),
         (CannotSaveAtFirst, CannotSaveAtFirst),
         (FreezesInAnotherOrder, FreezesInAnotherOrder),
-        (SavesJson, FreezesCompactJson),
         (SavesBytes, SavedBytesEarlier),
         (ParsesFrozenBytes, ParsesFrozenBytes),
         (SavesOnlyAfterPersist, SavesOnlyAfterPersist),

@@ -15,8 +15,8 @@ _MARK = _encode_state(None)[:-1]
 
 
 def restore_raw(machine: _Machine, data: bytes, *, is_durable: bool) -> None:
-    """Call `restore`. If `freeze` has its own format, raise TypeError unless it or `save` then
-    makes the same bytes again, which shows that `restore` has parsed them."""
+    """Call `restore`. If `freeze` has its own format, raise TypeError unless it then writes the
+    same bytes again, which shows that `restore` has parsed them."""
     if _keeps_format_of_save(machine, is_durable=is_durable):
         call_restore(machine, data)
         return
@@ -26,18 +26,10 @@ def restore_raw(machine: _Machine, data: bytes, *, is_durable: bool) -> None:
         if _keeps_format_of_save(machine, is_durable=False):
             return
         again = _frozen_bytes(machine)
-        is_parsed = again is None or again == data or not _is_raw(again)
-        is_parsed = is_parsed or _saves_anew(machine, data)
     except Exception as error:
         raise _refusal(machine, f"could not use them ({error})") from error
-    if not is_parsed:
+    if again is not None and again != data and _is_raw(again):
         raise _refusal(machine, "built a state for which `freeze` writes other bytes")
-
-
-def _saves_anew(machine: _Machine, data: bytes) -> bool:
-    """Whether `save` makes `data`, and does not merely return what `restore` was given."""
-    saved = machine.save()
-    return isinstance(saved, bytes) and saved == data and saved is not data
 
 
 def _keeps_format_of_save(machine: _Machine, *, is_durable: bool) -> bool:
