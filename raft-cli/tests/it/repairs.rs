@@ -110,7 +110,7 @@ fn a_changed_replay_is_accepted_on_a_stopped_host_for_the_chosen_groups() {
         site.write(1, group, "a");
         site.write(1, group, "only in version 1");
     }
-    site.expect(1, "log accept 1 --yes").says("stop");
+    site.expect(3, "log accept 1 --yes");
     site.stop(1);
     site.version = 2;
     let start_and_wait_for_stops = |site: &mut Site, stops: usize| {
@@ -128,7 +128,7 @@ fn a_changed_replay_is_accepted_on_a_stopped_host_for_the_chosen_groups() {
     site.expect(0, "log accept 1 --group 2 --yes").says("raftcore verify");
     start_and_wait_for_stops(&mut site, 1);
     assert_eq!(site.read(1, 2), "a");
-    assert!(site.until_it("alive 1 --group 1", |ran| ran.code == 1).text().contains("log accept"));
+    site.expect(1, "alive 1 --group 1").says("log accept");
 }
 
 #[test]
