@@ -188,6 +188,29 @@ def test_a_format_that_only_freeze_knows_stops_the_restore_and_the_cure_reads_it
     assert run(tmp_path, cured(kind)) == ["ada"]
 
 
+def test_a_later_freeze_with_other_readable_bytes_is_refused_and_the_cure_works(tmp_path):
+    class SavesJson(Names):
+        def save(self):
+            return json.dumps({"names": self.names}).encode()
+
+        def restore(self, snapshot):
+            self.names = json.loads(snapshot)["names"]
+
+    class FreezesCompactJson(SavesJson):
+        def freeze(self):
+            data = json.dumps({"names": self.names}, separators=(",", ":")).encode()
+            return lambda file: file.write(data)
+
+    class Cured(FreezesCompactJson):
+        def restore_from(self, file):
+            self.restore(file.read())
+
+    run(tmp_path, SavesJson, "ada")
+    with pytest.raises(raft.StoppedError, match="has freeze but no restore_from"):
+        run(tmp_path, FreezesCompactJson)
+    assert run(tmp_path, Cured) == ["ada"]
+
+
 def test_the_cure_for_frozen_bytes_that_differ_in_each_call_works(tmp_path):
     class Salted(Names):
         def freeze(self):

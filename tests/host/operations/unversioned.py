@@ -1,6 +1,7 @@
 """Rolls out a change of `apply` without a version, and follows "A changed `apply`" in the guide,
 with the commands that the page gives. Each test must keep every acknowledged row."""
 
+import shutil
 import sqlite3
 import time
 from contextlib import closing
@@ -138,6 +139,35 @@ class Sqlite(differing.Orders):
         self.take_snapshots(*HOSTS)
         self.cluster.kill(*HOSTS)
         self.start(*HOSTS)
+        self.expect_cure()
+
+    def test_a_row_that_going_back_displaces_is_written_again_from_a_copy(self) -> None:
+        self.replay_without_record()
+        self.acknowledged["tea"] = self.cluster[1].call("set tea ann")
+        self.assertEqual(self.cluster[1].call("set tea too-long"), "too long")
+        self.cluster.stop(*HOSTS)
+        copy = shutil.copytree(self.disk(1), self.folder / "copy")
+        for host in HOSTS:
+            self.move_database_aside(host)
+        self.accept(*HOSTS)
+        self.start(*HOSTS)
+        self.assertEqual(self.state(1), self.acknowledged | {"tea": "too-long"})
+        with closing(sqlite3.connect(copy / "orders.sqlite")) as db:
+            for key, id in db.execute("SELECT * FROM orders"):
+                self.cluster[1].call(f"set {key} {id}")
+        self.expect_cure()
+
+    def test_a_member_whose_snapshot_has_the_faulty_replay_is_restored(self) -> None:
+        self.acknowledge_long_keys()
+        self.cluster.kill(3)
+        self.accept(3)
+        self.start(3, bug=BUG)
+        self.assertEqual(self.state(3), self.short_rows())
+        self.tool("snapshot", self.data(3))
+        self.roll(3)
+        self.expect_advice([3])
+        self.back_up(*HOSTS)
+        self.restore(right=1)
         self.expect_cure()
 
     def test_a_member_that_cannot_rebuild_its_database_gets_a_new_disk(self) -> None:
