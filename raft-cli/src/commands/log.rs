@@ -262,8 +262,8 @@ pub(crate) fn accept(arguments: &Arguments<'_>) -> Result<Output> {
         named("group", &groups)
     );
     let advice = "That is right if you are going back from a faulty release through which no \
-                  client has written. Otherwise first read \"A changed `apply`\" in the guide \
-                  (docs/src/host-repairs.md).";
+                  client has written. Otherwise, or if the program has a database, first read \
+                  \"A changed `apply`\" in the guide (docs/src/host-repairs.md).";
     confirm(arguments, &[risk, advice.to_owned()])?;
     let folder = Folder::open(stopped.for_writing()?, &Options::default())?;
     groups.iter().try_for_each(|group| repair::accept_replay(&folder, *group))?;

@@ -208,10 +208,10 @@ fn write_changed_verdicts(
          `snapshot` again. Or run `raftcore log accept FOLDER`, which keeps this program's \
          verdicts and can lose acknowledged commands. If this is the previous program, the record \
          came from the faulty release, as from its replay of the last batch. `log accept` is then \
-         right. But if clients have written through that release, it can undo their writes: read \
-         the guide first. Finally run `raftcore verify`. If `apply` has not changed, restart no \
-         other member: it may not be deterministic. See \"A changed `apply`\" in the guide \
-         (docs/src/host-repairs.md)",
+         right. But it can undo what clients have written through that release, and a database \
+         keeps the verdicts that it has stored: in both cases, read the guide first. Finally run \
+         `raftcore verify`. If `apply` has not changed, restart no other member: it may not be \
+         deterministic. See \"A changed `apply`\" in the guide (docs/src/host-repairs.md)",
         commands.start(),
         commands.end()
     )
