@@ -24,6 +24,8 @@ _COMMENT = r"--[^\n]*|/\*.*?(?:\*/|\Z)"
 _SEMICOLON_OR_TEXT = re.compile(
     rf"""; | '[^']*'? | "[^"]*"? | `[^`]*`? | \[[^\]]*\]? | {_COMMENT}""", re.VERBOSE | re.DOTALL
 )
+# The comments after which goose and dbmate keep the statements that undo a script.
+_DOWN = re.compile(r"--\s*(\+goose\s*down\s*|migrate:down(\s.*)?)", re.IGNORECASE)
 
 
 def _statement(pattern: str) -> re.Pattern[str]:
@@ -95,6 +97,8 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
     in the commands' transaction would not do: foreign keys would stay on and cascade, and OR
     ROLLBACK or a full disk would undo those commands too.
     """
+    for number, script in enumerate(scripts[done:], done + 1):
+        _check_has_no_down_section(number, script)
     if db._has_changes:
         log_warning("the upgrade makes no trial, because your `persist` has not committed")
         return
@@ -138,6 +142,16 @@ def _try(db: GuardedConnection, number: int, script: str) -> None:
     except sqlite3.Error as error:
         error.args = (f"{failed}: {error}",)
         raise
+
+
+def _check_has_no_down_section(number: int, script: str) -> None:
+    """Refuse the statements after such a marker. To SQLite it is a comment, so they would run."""
+    for token in _SEMICOLON_OR_TEXT.finditer(script):
+        if _DOWN.fullmatch(token[0]) and _without_comments(script[token.end() :]).strip():
+            raise sqlite3.IntegrityError(
+                f"migration {number} would also run its section `{token[0].strip()}`, so the "
+                "upgrade was not proposed: delete that section on all members"
+            )
 
 
 def _check_new_indexes(db: GuardedConnection) -> None:
