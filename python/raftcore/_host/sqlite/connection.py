@@ -52,6 +52,7 @@ class GuardedConnection(CursorOwner):
             PRAGMA journal_mode = WAL;
             PRAGMA journal_size_limit = 67108864;
             PRAGMA synchronous = FULL;
+            PRAGMA secure_delete = ON;
             PRAGMA temp_store = {"DEFAULT" if _has_temporary_folder() else "MEMORY"};
         """)
         self._is_trusted = self._has_new_schema = self._has_second_rules = False

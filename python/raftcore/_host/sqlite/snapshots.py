@@ -45,6 +45,7 @@ class Snapshots:
                 closing(sqlite3.connect(path, isolation_level=None)) as copy,
             ):
                 copy.execute("PRAGMA synchronous = OFF")
+                copy.execute("PRAGMA secure_delete = ON")  # The mark has the commands' results.
                 reader.backup(copy)
                 reader.close()
                 self._damage = _find_damage(copy)

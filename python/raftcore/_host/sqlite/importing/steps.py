@@ -173,7 +173,8 @@ def _record_first_migration(file: sqlite3.Connection, db: GuardedConnection) -> 
 
 
 def _check_and_convert_pages(db: GuardedConnection, copy: Path) -> None:
-    """Check the copy's integrity, and give it the page size of `db`, which a WAL cannot change."""
+    """Check the copy's integrity, and write it anew: without the remains of deleted rows, and with
+    the page size of `db`, which a WAL cannot change."""
     db._abandon()
     db._query("ATTACH CAST(? AS TEXT) AS copy", os.fsencode(copy))
     # A violated CHECK is no damage: it may depend on the time.
@@ -184,13 +185,11 @@ def _check_and_convert_pages(db: GuardedConnection, copy: Path) -> None:
             raise checks.damaged(verdict.splitlines()[-1])
     [(page_size,)] = db._query("PRAGMA main.page_size")
     converted = copy.with_name("converted")
-    if db._query("PRAGMA copy.page_size") != [(page_size,)]:
-        db._run(f"PRAGMA copy.page_size = {page_size}")
-        # Without INTO, VACUUM renumbers rowids, to which a full-text index may refer.
-        db._query("VACUUM copy INTO CAST(? AS TEXT)", os.fsencode(converted))
+    db._run(f"PRAGMA copy.page_size = {page_size}")
+    # Without INTO, VACUUM renumbers rowids, to which a full-text index may refer.
+    db._query("VACUUM copy INTO CAST(? AS TEXT)", os.fsencode(converted))
     db._run("DETACH copy", "PRAGMA ignore_check_constraints = OFF")
-    if converted.exists():
-        converted.replace(copy)
+    converted.replace(copy)
 
 
 class _Snapshot(StateMachine):
