@@ -208,11 +208,9 @@ class Database(StateMachine):
 
     def _raftcore_load(self, replacement: Path | str | None) -> None:
         """Take over the stored state, or that of another SQLite file."""
-        db = self._raftcore_db
+        self._raftcore_version = migrations.load(self._raftcore_db, self.migrations, replacement)
         if replacement:
-            db._replace_by(replacement)
             self._raftcore_snapshots = Snapshots(self._raftcore_path)
-        self._raftcore_version = migrations.load(db, self.migrations)
         self._raftcore_migrate(1)
 
 

@@ -148,6 +148,11 @@ def write_file(path, script):
     return path
 
 
+def forget_scripts(path):
+    """Make a stopped member's file one of release 0.1.9, which has no hashes of its scripts."""
+    write_file(path, "DELETE FROM raft_mark WHERE id > 1")
+
+
 def simulate(folder, kinds, **options):
     return Simulation(lambda id: kinds[id](folder / str(id)), pass_member=True, **options)
 

@@ -12,6 +12,7 @@ from sqlite_support import (
     SWITCH,
     Scripted,
     committed,
+    forget_scripts,
     members,
     query,
     simulate,
@@ -294,7 +295,7 @@ def test_a_migration_that_fails_on_the_rows_can_be_corrected(tmp_path):
         assert group.read(lambda it: it.version_in_force) == 2
 
 
-def test_an_edited_migration_gets_a_warning(tmp_path, caplog):
+def test_a_migration_that_was_edited_before_its_record_gets_a_warning(tmp_path, caplog):
     class Edited(Scripted):
         migrations = (SCHEMA.replace("n >= 0", "n >= 1"),)
 
@@ -302,6 +303,7 @@ def test_an_edited_migration_gets_a_warning(tmp_path, caplog):
         assert "was changed" not in caplog.text
         with started(tmp_path, kind) as group:
             group.snapshot()
+        forget_scripts(tmp_path / "db")
     assert "migration 1 was changed" in caplog.text
 
 

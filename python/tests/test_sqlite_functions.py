@@ -7,7 +7,16 @@ from contextlib import closing
 from datetime import UTC, datetime
 
 import pytest
-from sqlite_support import SWITCH, Scripted, query, simulate, sql, started, with_scripts
+from sqlite_support import (
+    SWITCH,
+    Scripted,
+    forget_scripts,
+    query,
+    simulate,
+    sql,
+    started,
+    with_scripts,
+)
 
 import raftcore as raft
 
@@ -197,6 +206,7 @@ db.execute("PRAGMA foreign_keys = ON")
 def test_a_line_that_is_added_to_an_earlier_migration_switches_nothing(tmp_path, caplog):
     with started(tmp_path, with_scripts("CREATE TABLE t (n);")) as group:
         group.snapshot()
+    forget_scripts(tmp_path / "db")
     with started(tmp_path, with_scripts("CREATE TABLE t (n);" + SWITCH)) as group:
         with pytest.raises(raft.RaftError, match="append that migration"):
             group.propose(sql("SELECT date()"))

@@ -10,6 +10,7 @@ from sqlite_support import (
     Scripted,
     Trio,
     committed,
+    forget_scripts,
     query,
     restored,
     simulate,
@@ -294,6 +295,8 @@ def test_the_cure_for_a_changed_script_keeps_the_rows(tmp_path, caplog, is_chang
         for (n,) in rows:
             trio.groups[3].propose(sql(f"INSERT INTO t VALUES ({n})"))
         trio.groups[1].barrier()
+        trio.stop(1)
+        forget_scripts(tmp_path / "db-1")
         trio.start(with_scripts(changed), 1)
         assert "may diverge: restart nothing, and call `verify`" in caplog.text
         assert trio.groups[3].verify().differing == (3,)

@@ -9,7 +9,17 @@ from contextlib import ExitStack, nullcontext
 import pytest
 from conftest import Jobs
 from processes import wait_until
-from sqlite_support import SCHEMA, Scripted, committed, members, query, sql, started, with_scripts
+from sqlite_support import (
+    SCHEMA,
+    Scripted,
+    committed,
+    forget_scripts,
+    members,
+    query,
+    sql,
+    started,
+    with_scripts,
+)
 
 import raftcore as raft
 from raftcore._host.digest import digest_of
@@ -119,6 +129,7 @@ def test_a_member_that_is_rebuilt_with_a_reformatted_migration_is_named(tmp_path
     for script, differing in (("(\n    n)", (1, 2)), ("(\n  n)", ())):
         for path in tmp_path.glob("db-2*"):
             path.unlink()
+        forget_scripts(tmp_path / "db-1")
         with members(tmp_path, with_scripts(f"CREATE TABLE t {script}")) as opened:
             opened[1][1].barrier()
             assert opened[0][1].verify().differing == differing

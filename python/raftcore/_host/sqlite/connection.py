@@ -211,7 +211,7 @@ class GuardedConnection(CursorOwner):
         [(version,)] = self._query("PRAGMA data_version")
         if self._data_version not in (None, version) and (not observer or observer.has_changed()):
             self._failure = RuntimeError(_SECOND_WRITER)
-            self._run("DELETE FROM raft_mark", "COMMIT")
+            self._run("DELETE FROM raft_mark WHERE id = 1", "COMMIT")
             raise self._failure
         self._run("PRAGMA query_only = ON")
         self._data_version, self._has_changes, self._failure = version, False, None

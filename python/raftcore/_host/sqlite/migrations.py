@@ -4,10 +4,11 @@ import re
 import sqlite3
 from collections.abc import Iterator, Sequence
 from contextlib import closing
+from pathlib import Path
 
 from ..._errors import Rejected
 from ..state_machine import log_warning
-from . import errors, full_text, rules
+from . import errors, full_text, provenance, rules
 from .connection import GuardedConnection, Observer
 
 # The row of `raft_migrations` with this number says that the second rules are in force.
@@ -45,18 +46,29 @@ _NEEDLESS = _statement(
 )
 
 
-def load(db: GuardedConnection, scripts: Sequence[str]) -> int:
-    """Put the stored rules in force, and return the number of migrations that have run."""
+def load(db: GuardedConnection, scripts: Sequence[str], replacement: Path | str | None) -> int:
+    """Take over the stored state, or that of another SQLite file: check the scripts, put the stored
+    rules in force, and return the number of migrations that have run."""
+    record = provenance.check(db, scripts)
+    if replacement:
+        db._replace_by(replacement)
+        record |= provenance.check(db, scripts)
     done = dict(db._query("SELECT number, script FROM raft_migrations"))
     db._use_rules(are_second=done.pop(_SWITCH_ROW, None) is not None)
     for number, own in enumerate(scripts, 1):
-        if number in done and done[number].decode().split() != own.split():
+        if number not in done:
+            continue
+        record.add(provenance.of_script(number, own))
+        # A file without a record may have run another text. The program can go back to that.
+        if (stored := done[number].decode()).split() != own.split():
+            record.add(provenance.of_words(number, stored))
             log_warning(
                 f"migration {number} was changed after it ran, so the members may diverge: "
                 'restart nothing, and call `verify`. If they differ, follow "States that differ" '
                 "in the guide (docs/src/host-repairs.md). Start every member, also a replaced or "
                 "restored one, with the script that the right state has run. Then append a script"
             )
+    provenance.store(db, record)
     return len(done)
 
 
@@ -192,6 +204,7 @@ def _execute(db: GuardedConnection, number: int, script: str) -> None:
         elif broken := db._query('SELECT "table" FROM pragma_foreign_key_check LIMIT 1'):
             raise Rejected(f"it violates a foreign key of the table {broken[0][0].decode()}")
         db._query("INSERT INTO raft_migrations VALUES (?, ?)", number, " ".join(script.split()))
+        provenance.add(db, provenance.of_script(number, script))
     # Load a dump's statistics under the first rules too. Other scripts must replay without that.
     if len(needed) < len(statements):
         db._reload_schema()

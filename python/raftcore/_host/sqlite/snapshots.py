@@ -49,7 +49,7 @@ class Snapshots:
                 reader.backup(copy)
                 reader.close()
                 self._damage = _find_damage(copy)
-                copy.execute("DELETE FROM raft_mark")
+                copy.execute("DELETE FROM raft_mark WHERE id = 1")
             if self._damage:
                 self._refuse(file)
             with path.open("rb") as pages:

@@ -19,6 +19,7 @@ from ...native import At
 from ...state_machine import StateMachine
 from .. import errors, rules
 from ..connection import GuardedConnection
+from ..full_text import quoted
 from . import checks, original
 from .checks import Unsuitable
 from .schema import Schema
@@ -26,6 +27,14 @@ from .schema import Schema
 _OWN_COLUMNS = {"raft_mark": ["id", "bytes"], "raft_migrations": ["number", "script"]}
 # The temporary host logs no commands, so its files can be small.
 _LOG_BYTES = 1 << 20
+# The indexes with a WHERE, an expression or a virtual column.
+_COMPUTED_INDEXES = """
+    SELECT DISTINCT list.name
+    FROM copy.sqlite_master AS object, pragma_index_list(object.name, 'copy') AS list,
+        pragma_index_xinfo(list.name, 'copy') AS part
+    WHERE object.type = 'table' AND object.rootpage > 0 AND (list.partial OR part.cid = -2
+        OR part.cid IN (SELECT cid FROM pragma_table_xinfo(object.name, 'copy') WHERE hidden = 2))
+"""
 
 
 class Database(Protocol):
@@ -179,6 +188,7 @@ def _check_and_convert_pages(db: GuardedConnection, copy: Path) -> None:
     db._query("ATTACH CAST(? AS TEXT) AS copy", os.fsencode(copy))
     # A violated CHECK is no damage: it may depend on the time.
     db._run("PRAGMA query_only = OFF", "PRAGMA ignore_check_constraints = ON")
+    _rebuild_computed_indexes(db)
     for (verdict,) in checks.texts(db, "PRAGMA copy.integrity_check"):
         # Newer versions of SQLite include full-text indexes, which `check_full_text` judges.
         if verdict != "ok" and "inverted index" not in verdict:
@@ -190,6 +200,20 @@ def _check_and_convert_pages(db: GuardedConnection, copy: Path) -> None:
     db._query("VACUUM copy INTO CAST(? AS TEXT)", os.fsencode(converted))
     db._run("DETACH copy", "PRAGMA ignore_check_constraints = OFF")
     converted.replace(copy)
+    db._begin()
+
+
+def _rebuild_computed_indexes(db: GuardedConnection) -> None:
+    """Replace the keys that another version of SQLite, or of a function, may have computed. The
+    check of integrity would call some of them damage, and overlook others."""
+    for (name,) in checks.texts(db, _COMPUTED_INDEXES):
+        try:
+            db._query(f"REINDEX copy.{quoted(name)}")
+        except sqlite3.IntegrityError as error:
+            raise Unsuitable(
+                f"its unique index {name} has duplicates with this version of SQLite and your "
+                "functions: in a copy of the file, drop the index, delete them, and create it again"
+            ) from error
 
 
 class _Snapshot(StateMachine):
