@@ -2,12 +2,14 @@
 //! only the fields that they need.
 
 use std::collections::BTreeSet;
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use raftcore::Ready;
 
 use super::disk::Disk;
+use super::formats::RandomSeed;
 use super::formats::cluster_hashes::ClusterHashes;
 use super::formats::frame::Frame;
 use super::ids::{Endpoint, GroupId, HostId, mix};
@@ -73,6 +75,8 @@ pub(crate) struct Context {
     /// rebuilt.
     pub(crate) have_members_changed: bool,
     pub(crate) seed: u64,
+    /// `None` in a simulation, which derives everything from `seed`.
+    pub(crate) system_random: Option<fn() -> io::Result<u128>>,
 }
 
 impl Context {
@@ -123,9 +127,17 @@ impl Context {
         self.settings.options.preferred_leaders.contains(&host.0)
     }
 
+    /// Other hosts can compute these numbers from earlier ones.
     pub(crate) const fn random(&mut self) -> u64 {
         self.seed = self.seed.wrapping_add(1);
         mix(self.seed)
+    }
+
+    pub(crate) fn new_random_seed(&mut self) -> io::Result<RandomSeed> {
+        match self.system_random {
+            Some(random) => random().map(RandomSeed),
+            None => Ok(RandomSeed(u128::from(self.random()) << 64 | u128::from(self.random()))),
+        }
     }
 
     pub(crate) fn warn(&mut self, group: GroupId, reason: impl Into<String>) {

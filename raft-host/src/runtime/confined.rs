@@ -138,6 +138,18 @@ impl StateMachine for Confined<Box<dyn StateMachine>> {
         self.get_mut().set_format_version(version);
     }
 
+    fn wanted_format_version(&self) -> u32 {
+        self.get().wanted_format_version()
+    }
+
+    fn set_random_seed(&mut self, seed: [u8; 16]) -> io::Result<()> {
+        self.get_mut().set_random_seed(seed)
+    }
+
+    fn check_after_reads(&mut self) -> io::Result<()> {
+        self.get_mut().check_after_reads()
+    }
+
     fn note_end_of_proposal(&mut self, index: u64) {
         self.get_mut().note_end_of_proposal(index);
     }

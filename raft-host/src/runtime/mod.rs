@@ -78,6 +78,7 @@ impl Runtime {
         let own_address = options.address_for_others(address);
         let mut engine = Engine::new(&options, folder, &own_address, random())?;
         engine.keep_replay_file(path);
+        engine.use_system_random(workers::secret);
         let addresses = (address.to_string(), &*own_address);
         let link = Arc::new(Link::new(&options, addresses, engine.shared_status(), Some(waker)));
         let names = Names::new(options.election_timeout);

@@ -29,6 +29,13 @@ pub(crate) fn random() -> u64 {
     RandomState::new().hash_one(std::process::id())
 }
 
+/// A random number from the operating system that is fit to be a key.
+pub(super) fn secret() -> io::Result<u128> {
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes).map_err(|error| io::Error::other(error.to_string()))?;
+    Ok(u128::from_le_bytes(bytes))
+}
+
 /// Starts the thread that runs file I/O jobs, in order. The thread ends when the returned sender is
 /// dropped.
 pub(super) fn start_files(link: &Arc<Link>) -> io::Result<Sender<Job>> {

@@ -423,6 +423,18 @@ impl StateMachine for Observed {
         self.subject.machine_mut().set_format_version(version);
     }
 
+    fn wanted_format_version(&self) -> u32 {
+        self.subject.machine().wanted_format_version()
+    }
+
+    fn set_random_seed(&mut self, seed: [u8; 16]) -> io::Result<()> {
+        self.subject.machine_mut().set_random_seed(seed)
+    }
+
+    fn check_after_reads(&mut self) -> io::Result<()> {
+        self.subject.machine_mut().check_after_reads()
+    }
+
     fn may_prune_timers(&self) -> bool {
         self.subject.machine().may_prune_timers()
     }

@@ -186,6 +186,29 @@ pub trait StateMachine: Send {
         let _ = version;
     }
 
+    /// For language bindings: the format version to which this member raises the group as a leader,
+    /// once all members support it. Ask for 3 only to get `set_random_seed`, because hosts that
+    /// know only format 2 can then no longer run the group.
+    #[doc(hidden)]
+    fn wanted_format_version(&self) -> u32 {
+        2
+    }
+
+    /// For language bindings: passes the group's secret, which is the same on all members. The host
+    /// calls this once, after `set_format_version(3)`. An error stops the member.
+    #[doc(hidden)]
+    fn set_random_seed(&mut self, seed: [u8; 16]) -> io::Result<()> {
+        let _ = seed;
+        Ok(())
+    }
+
+    /// For language bindings: called after each batch of reads. An error says that a read has made
+    /// the state unusable, and stops the member.
+    #[doc(hidden)]
+    fn check_after_reads(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+
     /// For language bindings: in the next call of `apply_many`, the command `index` is the last of
     /// one host's commands in an entry. Unlike batches, these end alike on all members.
     #[doc(hidden)]

@@ -125,7 +125,7 @@ fn a_peer_below_protocol_3_is_refused_with_advice_whichever_host_dials() {
         assert!(events.iter().any(is_warned), "{events:?}");
         assert!(String::from_utf8_lossy(&sent[&connection]).contains(&advice), "the peer is told");
         // A dialed peer sends its own hello only if ours admits its protocol.
-        assert_eq!(sent[&DIALED][HEADER + 9..][..8], [3, 0, 0, 0, 1, 0, 0, 0]);
+        assert_eq!(sent[&DIALED][HEADER + 9..][..8], [4, 0, 0, 0, 1, 0, 0, 0]);
     }
 }
 

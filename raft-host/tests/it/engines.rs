@@ -11,7 +11,7 @@ use raftcore_host::engine::{Ask, CommandKind, Request, add_member};
 use raftcore_host::{Answer, Event, FirstStart, Options, Status};
 use raftcore_log::{PowerLoss, SimDisk};
 
-use crate::pair::{ELECTION_TIMEOUT, Side};
+use crate::pair::{ELECTION_TIMEOUT, HEADER, Side, frame};
 use crate::probe::{Controls, Gate, Probe};
 use crate::uplink::Uplink;
 
@@ -27,6 +27,16 @@ struct Wire {
     to: (u64, Option<u64>),
     bytes: Vec<u8>,
     is_held: bool,
+}
+
+/// Changes the hello with which these bytes begin, if they do.
+fn announce_protocol_3(bytes: &mut Vec<u8>) {
+    if bytes.get(HEADER..).is_some_and(|body| body.starts_with(b"\x01raftcore")) {
+        let end = HEADER + u32::from_le_bytes(*bytes.first_chunk().unwrap()) as usize;
+        bytes[HEADER + 9] = 3;
+        let hello = frame(&bytes[HEADER..end]);
+        bytes.splice(..end, hello);
+    }
 }
 
 /// Identifies a call: the id of the host on which it was made, and its sequence number.
@@ -55,6 +65,8 @@ pub(crate) struct Engines {
     in_sync: Option<u64>,
     /// The pairs of hosts that cannot connect.
     pub(crate) parted: Vec<[u64; 2]>,
+    /// The hosts that announce protocol 3, and so support only format 2.
+    pub(crate) old: Vec<u64>,
     /// By host: the link that delays all that it sends. Other hosts send without delay.
     pub(crate) uplinks: BTreeMap<u64, Uplink>,
     calls: u64,
@@ -102,6 +114,7 @@ impl Engines {
             holds_all: false,
             in_sync: None,
             parted: Vec::new(),
+            old: Vec::new(),
             uplinks: BTreeMap::new(),
             calls: 0,
         }
@@ -447,7 +460,10 @@ impl Engines {
     /// Runs one iteration of a host's engine, and executes the engine's network requests.
     fn turn(&mut self, host: u64) {
         self.side(host).turn();
-        for (connection, bytes) in take(&mut self.side(host).outside.sent) {
+        for (connection, mut bytes) in take(&mut self.side(host).outside.sent) {
+            if self.old.contains(&host) {
+                announce_protocol_3(&mut bytes);
+            }
             self.bytes_sent += bytes.len();
             match self.uplinks.get_mut(&host) {
                 Some(uplink) => uplink.send(connection, &bytes, self.now),

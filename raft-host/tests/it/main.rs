@@ -20,6 +20,7 @@ mod durable;
 mod engines;
 mod flow;
 mod folders;
+mod format_three;
 mod founding;
 mod futures;
 mod groups;

@@ -85,6 +85,10 @@ pub(crate) struct Controls {
     pub(crate) is_strict: AtomicBool,
     /// Makes results a hundred bytes long.
     pub(crate) pads_results: AtomicBool,
+    /// Makes the state machine ask for format 3.
+    pub(crate) wants_seed: AtomicBool,
+    /// The seed that the host has passed since the last start.
+    pub(crate) seed: Mutex<Option<[u8; 16]>>,
     is_durable: bool,
     /// The host's metadata (the `mark`) and the state, as the last `persist` call stored them.
     database: Mutex<Option<(Vec<u8>, State)>>,
@@ -183,6 +187,15 @@ impl StateMachine for Probe {
         std::mem::take(&mut self.requests_persist)
     }
 
+    fn wanted_format_version(&self) -> u32 {
+        if self.controls.wants_seed.load(Ordering::Relaxed) { 3 } else { 2 }
+    }
+
+    fn set_random_seed(&mut self, seed: [u8; 16]) -> io::Result<()> {
+        *self.controls.seed.lock().unwrap() = Some(seed);
+        Ok(())
+    }
+
     fn next_deadline(&self) -> Option<Duration> {
         self.state.deadline
     }
@@ -239,6 +252,7 @@ impl StateMachine for Probe {
     }
 
     fn persisted(&mut self) -> io::Result<Option<Vec<u8>>> {
+        *self.controls.seed.lock().unwrap() = None;
         let (mark, state) = self.controls.database.lock().unwrap().clone().unzip();
         self.state = state.unwrap_or_default();
         Ok(mark)

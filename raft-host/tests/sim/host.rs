@@ -260,6 +260,7 @@ impl Simulator {
         let mut machine = Machine::new(self.histories.share(host, group), &self.plan);
         machine.database = state.databases.as_ref().map(|all| Arc::clone(&all[group]));
         (machine.can_freeze, machine.supported) = (self.random.percent(50), state.program);
+        machine.wants_seed = self.plan.has(Feature::RaiseFormat) && self.random.percent(30);
         machine.process.clone_from(&state.process);
         machine.persist_fault = Arc::clone(&state.persist_fault);
         machine.calls = Arc::clone(&state.apply_calls);

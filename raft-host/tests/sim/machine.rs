@@ -104,6 +104,10 @@ pub(crate) struct Machine {
     /// the active version, which affects the state's hash.
     pub(crate) supported: u32,
     version: u32,
+    /// Whether this state machine asks for format 3. The seed of that format affects the state's
+    /// hash, so all members must get the same one at the same command.
+    pub(crate) wants_seed: bool,
+    seed: Option<u128>,
 }
 
 impl Machine {
@@ -125,6 +129,8 @@ impl Machine {
             deadline: 0,
             supported: 1,
             version: 1,
+            wants_seed: false,
+            seed: None,
         }
     }
 
@@ -190,7 +196,8 @@ impl StateMachine for Machine {
         let place = self.count;
         self.count += 1;
         let parts = [command, self.version.into(), at.index, at.time.as_micros() as u64];
-        self.hash = parts.into_iter().fold(self.hash, mix);
+        let seed = self.seed.into_iter().flat_map(|seed| [seed as u64, (seed >> 64) as u64]);
+        self.hash = parts.into_iter().chain(seed).fold(self.hash, mix);
         let mut history = lock(&self.history);
         history.on_apply(place, Applied { command, hash: self.hash, at });
         if self.has_timers && command % 8 == 1 {
@@ -298,6 +305,16 @@ impl StateMachine for Machine {
         let is_possible = (self.version..=self.supported).contains(&version);
         check!(is_possible, "version", "version {version} follows {}", self.version);
         self.version = version;
+        Ok(())
+    }
+
+    fn wanted_format_version(&self) -> u32 {
+        if self.wants_seed { 3 } else { 2 }
+    }
+
+    fn set_random_seed(&mut self, seed: [u8; 16]) -> io::Result<()> {
+        let earlier = self.seed.replace(u128::from_le_bytes(seed));
+        check!(earlier.is_none(), "version", "a state machine got a second seed");
         Ok(())
     }
 

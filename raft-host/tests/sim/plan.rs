@@ -158,6 +158,8 @@ features! {
     Founding = ("founding", 50),
     /// A separate run in which `apply` changes at restarts comes first: see the module `releases`.
     Releases = ("releases", 25),
+    /// Some state machines ask for format 3, so it is raised whenever the first of them leads.
+    RaiseFormat = ("raise-format", 40),
 }
 
 /// The features from this position on are drawn from a generator of their own. Add a new feature at

@@ -4,7 +4,7 @@
 //! alive. It writes each decision to the log, so that all members update their member tables
 //! identically. A leader writes decisions only from format version 2 on.
 
-use super::FormatVersion;
+use super::{FormatVersion, RandomSeed};
 use crate::engine::ids::{Endpoint, FolderId, HostId, MemberId};
 use crate::types::codec::{Put, Take};
 
@@ -21,8 +21,9 @@ const RECOVER: u8 = 6;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Decision {
-    /// From this log entry onwards, the group uses the given format version.
-    RaiseVersion(FormatVersion),
+    /// From this log entry onwards, the group uses the given format version. The entry has a seed
+    /// from version 3 on. If two leaders have appended one, the first counts.
+    RaiseVersion(FormatVersion, Option<RandomSeed>),
     /// Confirms that a majority knows that the last change of voters is committed. A committed
     /// change alone does not ensure this, because followers learn the commit index later. Once this
     /// entry is committed, the change is called "settled".
@@ -55,9 +56,10 @@ impl Decision {
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut out = vec![ENTRY_KIND];
         match self {
-            Self::RaiseVersion(version) => {
+            Self::RaiseVersion(version, seed) => {
                 out.put_u8(RAISE_VERSION);
                 out.put_u32(version.0);
+                seed.iter().for_each(|seed| out.put_u128(seed.0));
             }
             Self::Settle => out.put_u8(SETTLE),
             Self::RefuseRemoval { member, reason } => {
@@ -91,7 +93,8 @@ impl Decision {
             RAISE_VERSION => {
                 let version = FormatVersion(from.u32()?);
                 let is_known = (FormatVersion::TWO..=FormatVersion::LATEST).contains(&version);
-                is_known.then_some(Self::RaiseVersion(version))
+                is_known
+                    .then_some(Self::RaiseVersion(version, RandomSeed::take(version, &mut from)?))
             }
             SETTLE => Some(Self::Settle),
             REFUSE_REMOVAL => {
@@ -117,7 +120,8 @@ mod tests {
     fn a_decision_entry_round_trips_and_fails_to_decode_if_truncated() {
         let member = MemberId(7);
         for decision in [
-            Decision::RaiseVersion(FormatVersion::TWO),
+            Decision::RaiseVersion(FormatVersion::TWO, None),
+            Decision::RaiseVersion(FormatVersion::THREE, Some(RandomSeed(9))),
             Decision::Settle,
             Decision::RefuseRemoval { member, reason: "a reason".to_owned() },
             Decision::Replace(member),
@@ -132,7 +136,14 @@ mod tests {
 
     #[test]
     fn a_format_version_of_a_later_release_is_rejected() {
-        let later = Decision::RaiseVersion(FormatVersion(FormatVersion::LATEST.0 + 1));
+        let version = FormatVersion(FormatVersion::LATEST.0 + 1);
+        let later = Decision::RaiseVersion(version, Some(RandomSeed(9)));
         assert_eq!(Decision::decode(&later.encode()), None);
+    }
+
+    #[test]
+    fn the_text_of_a_decision_does_not_show_its_seed() {
+        let text = |seed| format!("{:?}", Decision::RaiseVersion(FormatVersion::THREE, Some(seed)));
+        assert_eq!(text(RandomSeed(1)), text(RandomSeed(u128::MAX)));
     }
 }

@@ -15,6 +15,8 @@ pub(crate) mod repairs;
 pub(crate) mod report;
 pub(crate) mod verdicts;
 
+use std::fmt;
+
 use super::ids::{FolderId, GroupId, GroupIdentity, GroupTag};
 use crate::types::codec::{Put, Take};
 
@@ -25,9 +27,12 @@ pub(crate) struct Protocol(pub(crate) u32);
 impl Protocol {
     /// A peer that announces less is refused.
     pub(crate) const OLDEST: Self = Self(3);
-    pub(crate) const LATEST: Self = Self(3);
-    /// A host that announces at least this supports `FormatVersion::LATEST`.
-    pub(crate) const WITH_LATEST_FORMAT: Self = Self(3);
+    pub(crate) const LATEST: Self = Self(4);
+
+    /// The newest format that a host with this protocol supports.
+    pub(crate) const fn newest_format(self) -> FormatVersion {
+        if self.0 >= 4 { FormatVersion::THREE } else { FormatVersion::TWO }
+    }
 }
 
 /// A version of a group's replicated data: its log entries and its state.
@@ -42,7 +47,27 @@ impl FormatVersion {
     /// Version 2 adds log entries that record a leader's decisions, an extra step that makes a
     /// membership change final, and the commands of `CommandKind::needs_version_two`.
     pub(crate) const TWO: Self = Self(2);
-    pub(crate) const LATEST: Self = Self::TWO;
+    /// Version 3 adds a [`RandomSeed`]. Only a state machine that asks for this version gets it.
+    pub(crate) const THREE: Self = Self(3);
+    pub(crate) const LATEST: Self = Self::THREE;
+}
+
+/// A group's secret, from which its state machine derives random values that nobody else can
+/// compute. `Debug` does not show it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct RandomSeed(pub(crate) u128);
+
+impl RandomSeed {
+    /// Reads the seed that data of this version has. The outer `None` means that it is missing.
+    pub(crate) fn take(version: FormatVersion, from: &mut Take<'_>) -> Option<Option<Self>> {
+        Some(if version >= FormatVersion::THREE { Some(Self(from.u128()?)) } else { None })
+    }
+}
+
+impl fmt::Debug for RandomSeed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("RandomSeed(..)")
+    }
 }
 
 impl GroupTag {

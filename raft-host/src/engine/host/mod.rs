@@ -231,6 +231,7 @@ impl Engine {
             after_sync: Vec::new(),
             have_members_changed: false,
             seed,
+            system_random: None,
         };
         for group in stored_groups(&context.disk.folder) {
             context.out.shared_status.set_stored(group, true);
@@ -255,6 +256,11 @@ impl Engine {
     pub fn keep_replay_file(&mut self, folder: &Path) {
         let start = self.context.disk.incarnation().start;
         self.context.replay = ReplayFile::open(folder, start).map(Arc::new);
+    }
+
+    /// Takes the groups' secrets from `random`, instead of deriving them from the engine's seed.
+    pub(crate) fn use_system_random(&mut self, random: fn() -> std::io::Result<u128>) {
+        self.context.system_random = Some(random);
     }
 
     /// Reports an accepted connection to the engine. Returns the id that the engine assigns to the

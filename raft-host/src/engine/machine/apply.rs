@@ -187,10 +187,9 @@ impl Application {
     ) -> Result<(), Failure> {
         let (time, mut parts) = match Contents::of(entry)? {
             Contents::Commands(time, parts) => (time, parts),
-            Contents::Decision(Decision::RaiseVersion(version)) => {
+            Contents::Decision(Decision::RaiseVersion(version, seed)) => {
                 self.apply_plain(machine, plain)?;
-                machine.raise_version(version);
-                return Ok(());
+                return machine.raise_version(version, seed);
             }
             _ => return Ok(()),
         };

@@ -15,11 +15,11 @@ use std::time::Duration;
 use raftcore_log::SnapshotReader;
 
 use super::failure::{Failure, guarded};
-use super::formats::FormatVersion;
+use super::formats::{FormatVersion, RandomSeed};
 use crate::types::state_machine::{Frozen, StateMachine};
 use apply::Application;
 use digest::{Digested, Order};
-use durability::Durability;
+use durability::{Durability, failed};
 use program::Program;
 use read::ReadBatch;
 pub(crate) use save::{Save, Saved};
@@ -30,6 +30,8 @@ pub(crate) struct Machine {
     versions: Versions,
     /// The result of the state machine's `machine_version` method, once it has been called.
     pub(crate) supported: u32,
+    /// The result of its `wanted_format_version` method, once that has been called.
+    pub(crate) wanted_format: FormatVersion,
     /// When the state machine's next timer is due, as returned by its `next_deadline` method.
     pub(crate) deadline: Option<Duration>,
     /// The result of the state machine's `persisted` method, kept until the member starts. `None`
@@ -44,11 +46,13 @@ pub(crate) struct Machine {
 #[derive(Clone, Copy)]
 pub(crate) struct Versions {
     pub(crate) format: FormatVersion,
+    /// The seed that came with the format.
+    pub(crate) seed: Option<RandomSeed>,
     pub(crate) machine: u32,
 }
 
 impl Versions {
-    pub(crate) const FIRST: Self = Self { format: FormatVersion::ONE, machine: 1 };
+    pub(crate) const FIRST: Self = Self { format: FormatVersion::ONE, seed: None, machine: 1 };
 }
 
 pub(crate) enum Task {
@@ -165,6 +169,7 @@ impl Machine {
             program: Box::new(Program::new(program)),
             versions: Versions::FIRST,
             supported: 1,
+            wanted_format: FormatVersion::TWO,
             deadline: None,
             stored_mark: None,
             durability: Durability::default(),
@@ -176,17 +181,26 @@ impl Machine {
     /// machine version.
     pub(crate) fn run(&mut self, task: Task, versions: Versions) -> Result<Output, Failure> {
         guarded(|| {
-            self.raise_version(versions.format);
+            self.raise_version(versions.format, versions.seed)?;
             self.raise_machine_version(versions.machine, task.method() == Method::Restore)?;
             self.call(task)
         })?
     }
 
-    fn raise_version(&mut self, version: FormatVersion) {
+    fn raise_version(
+        &mut self,
+        version: FormatVersion,
+        seed: Option<RandomSeed>,
+    ) -> Result<(), Failure> {
         if version > self.versions.format {
             self.versions.format = version;
             self.program.set_format_version(version.0);
         }
+        if let Some(seed) = seed.filter(|_| self.versions.seed.is_none()) {
+            self.versions.seed = Some(seed);
+            self.program.set_random_seed(seed.0.to_le_bytes()).map_err(failed)?;
+        }
+        Ok(())
     }
 
     pub(crate) const fn check_supported(&self, version: u32) -> Result<(), Failure> {
@@ -241,6 +255,7 @@ impl Machine {
             Task::Read(batch, mark) => {
                 let is_durable = mark.map(|mark| self.persist(&mark)).transpose()?;
                 batch.run(&**self.program);
+                self.program.check_after_reads().map_err(failed)?;
                 return Ok(Output::Read { is_durable });
             }
             Task::Persist { mark, freezes } => {
@@ -252,8 +267,7 @@ impl Machine {
                 });
             }
             Task::Digest { mark, order } => {
-                let flushed = self.program.flush_for_digest();
-                let is_flushed = flushed.map_err(|it| Failure::MachineFailed(it.to_string()))?;
+                let is_flushed = self.program.flush_for_digest().map_err(failed)?;
                 let is_durable = if is_flushed { None } else { Some(self.persist(&mark)?) };
                 if let Some(is_durable) = is_durable
                     && let Some(copy) = self.program.frozen_digest()
@@ -271,6 +285,8 @@ impl Machine {
 
     fn recall(&mut self, has_snapshot: bool) -> Result<(), Failure> {
         self.supported = self.program.machine_version().max(1);
+        self.wanted_format = FormatVersion(self.program.wanted_format_version())
+            .clamp(FormatVersion::TWO, FormatVersion::LATEST);
         let mark = self.durability.recall(&mut **self.program);
         self.may_be_durable = !self.durability.lacks_persisted() && self.program.may_be_durable();
         self.stored_mark = mark.transpose().map(Box::new);
@@ -282,6 +298,6 @@ impl Machine {
     }
 
     fn persist(&mut self, mark: &[u8]) -> Result<bool, Failure> {
-        self.durability.persist(&mut **self.program, mark, durability::failed)
+        self.durability.persist(&mut **self.program, mark, failed)
     }
 }

@@ -41,7 +41,7 @@ pub(crate) enum Step {
     Bind(Vec<(MemberId, FolderId)>),
     /// Raises the group's format version, and records the listed data folder ids in the member
     /// table. The list covers the initial members whose folder id is not recorded yet.
-    RaiseVersion(Vec<(MemberId, FolderId)>),
+    RaiseVersion(FormatVersion, Vec<(MemberId, FolderId)>),
     Decide(Decision),
     Change(ConfChangeKind, MemberId),
     /// The leader itself must be removed. It transfers leadership, and the new leader performs the
@@ -53,6 +53,8 @@ pub(crate) enum Step {
 pub(crate) struct Situation<'a> {
     pub(crate) leader: MemberId,
     pub(crate) version: FormatVersion,
+    /// The highest format version that the leader's state machine asks for.
+    pub(crate) wanted_version: FormatVersion,
     pub(crate) members: &'a Members,
     pub(crate) configuration: &'a Membership,
     pub(crate) facts: &'a dyn Fn(&Member) -> Facts,
@@ -72,24 +74,24 @@ impl Situation<'_> {
             .or_else(|| self.members.iter().find_map(|member| self.admit(member)))
     }
 
-    /// Raises the format version once every member supports the latest one.
+    /// Raises the format version to the highest wanted one that every member supports.
     pub(crate) fn raise_version(&self) -> Option<Step> {
-        if self.version >= FormatVersion::LATEST {
+        let mut version = self.wanted_version;
+        if self.version >= version {
             return None;
         }
         let mut unbound = Vec::new();
-        // The loop below requires every member's host to report that it supports the latest
-        // version. Exempt a new member until its host has accepted the invitation to join. Its
-        // address may be wrong, and it would then block the new version forever.
+        // The loop below requires every member's host to report which version it supports. Exempt
+        // a new member until its host has accepted the invitation to join. Its address may be
+        // wrong, and it would then block the new version forever.
         let has_begun =
             |member: &&Member| member.folder.is_some() || member.is_in(self.configuration);
         for member in self.members.iter().filter(has_begun) {
-            let supports = (self.facts)(member).supports;
-            let (folder, _) =
-                supports.filter(|(_, protocol)| *protocol >= Protocol::WITH_LATEST_FORMAT)?;
+            let (folder, protocol) = (self.facts)(member).supports?;
+            version = version.min(protocol.newest_format());
             unbound.extend(member.folder.is_none().then_some((member.id, folder)));
         }
-        Some(Step::RaiseVersion(unbound))
+        (version > self.version).then_some(Step::RaiseVersion(version, unbound))
     }
 
     /// Plans a `Decision::Settle`, which marks the latest change to the set of voters as final.
@@ -255,6 +257,7 @@ mod tests {
         Situation {
             leader: MemberId(1),
             version,
+            wanted_version: version,
             members,
             configuration,
             facts,

@@ -90,6 +90,13 @@ impl Invitations {
                     address?
                 )));
             };
+            if link.protocol.newest_format() < state.version {
+                return Some(Action::Warn(format!(
+                    "host {host} cannot join: its release of raftcore does not know the group's \
+                     format {}. Upgrade that host",
+                    state.version.0
+                )));
+            }
             Some(Action::Invite(Endpoint { host, folder: link.folder }, member.id))
         });
         actions.collect()
@@ -157,17 +164,20 @@ impl Invitations {
     }
 
     /// The data folder on which the member's host offers to join, if the host is connected on it.
-    /// The certificate is checked again, because the address may have changed since the invitation.
+    /// The certificate and the protocol are checked again, because the address and the group's
+    /// format `version` may have changed since the invitation.
     pub(crate) fn offered_folder(
         &self,
         member: &Member,
         route: Route,
+        version: FormatVersion,
         peers: &Peers,
     ) -> Option<FolderId> {
         let accepted = self.accepted.get(&member.id).copied();
         let folder = accepted.or(route.folder.filter(|_| self.is_emptied(member.id)))?;
         let link = peers.directory.link(Route { folder: Some(folder), ..route })?;
-        peers.may_join(link, member.address.as_deref()).then_some(folder)
+        let knows_format = link.protocol.newest_format() >= version;
+        (knows_format && peers.may_join(link, member.address.as_deref())).then_some(folder)
     }
 }
 

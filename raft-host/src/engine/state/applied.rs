@@ -37,6 +37,9 @@ impl Applied {
 
     /// Returns the members whose removal the decision completes.
     pub(crate) fn on_decision(&mut self, decision: &Decision) -> Vec<Member> {
+        if let Decision::RaiseVersion(_, seed) = *decision {
+            self.state.seed = self.state.seed.or(seed);
+        }
         self.state.members.decide(&mut self.state.version, decision, &self.configuration)
     }
 

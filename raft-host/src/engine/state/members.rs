@@ -320,9 +320,9 @@ impl Members {
         configuration: &Membership,
     ) -> Vec<Member> {
         match *decision {
-            Decision::RaiseVersion(raised) => {
+            Decision::RaiseVersion(raised, _) => {
                 *version = raised.max(*version);
-                self.settle(configuration);
+                return self.settle(configuration);
             }
             Decision::Settle => return self.settle(configuration),
             Decision::RefuseRemoval { member, .. } => self.cancel_removal(member),

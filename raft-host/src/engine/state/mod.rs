@@ -7,7 +7,7 @@ pub(crate) mod prefix;
 pub(crate) mod requests;
 pub(crate) mod sessions;
 
-use super::formats::FormatVersion;
+use super::formats::{FormatVersion, RandomSeed};
 use crate::types::codec::{Put, Take};
 use members::Members;
 use requests::Requests;
@@ -29,6 +29,8 @@ pub(crate) struct State {
     pub(crate) sessions: Sessions,
     /// The request ids of applied commands, with their results. Empty in format version 1.
     pub(crate) requests: Requests,
+    /// `Some` from format version 3 on.
+    pub(crate) seed: Option<RandomSeed>,
 }
 
 impl Default for State {
@@ -41,6 +43,7 @@ impl Default for State {
             members: Members::default(),
             sessions: Sessions::default(),
             requests: Requests::default(),
+            seed: None,
         }
     }
 }
@@ -56,6 +59,7 @@ impl State {
             self.requests.encode(out);
             out.put_u32(self.machine_version);
         }
+        self.seed.iter().for_each(|seed| out.put_u128(seed.0));
     }
 
     pub(crate) fn decode(from: &mut Take<'_>) -> Option<Self> {
@@ -73,7 +77,8 @@ impl State {
             Requests::default()
         };
         let machine_version = if version >= FormatVersion::TWO { from.u32()? } else { 1 };
-        Some(Self { version, machine_version, commands, time, members, sessions, requests })
+        let seed = RandomSeed::take(version, from)?;
+        Some(Self { version, machine_version, commands, time, members, sessions, requests, seed })
     }
 }
 
@@ -85,8 +90,9 @@ mod tests {
 
     #[test]
     fn the_state_round_trips_and_corrupt_input_is_rejected() {
-        for version in [FormatVersion::ONE, FormatVersion::TWO] {
+        for version in [FormatVersion::ONE, FormatVersion::TWO, FormatVersion::THREE] {
             let mut state = State { version, members: Members::founded(3), ..State::default() };
+            state.seed = (version == FormatVersion::THREE).then_some(RandomSeed(9));
             state.members.register(MemberId(1), FolderId(5), Some("here".to_owned()));
             state.members.add(version, HostId(1), None);
             state.members.remove(version, HostId(2)).unwrap();

@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 
 use raftcore_log::CloseOnFork;
 
+use crate::runtime::workers;
 use crate::types::control::{Contact, FILE};
 
 /// Linux has abstract socket names, which vanish with their socket. Elsewhere the socket is a file.
@@ -77,10 +78,9 @@ fn remove_socket(Contact { socket, .. }: &Contact) {
 }
 
 fn secret() -> io::Result<String> {
-    let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes)
+    let number = workers::secret()
         .map_err(|error| io::Error::other(format!("the system has no random numbers: {error}")))?;
-    Ok(format!("{:032x}", u128::from_le_bytes(bytes)))
+    Ok(format!("{number:032x}"))
 }
 
 /// Makes `file` readable by the users who may modify the files in the data folder. If that fails,

@@ -135,14 +135,16 @@ impl Running {
     }
 
     fn apply_decision(&mut self, decision: Decision, context: &mut Context) {
+        let was_version_one = self.applied.state.version == FormatVersion::ONE;
         for member in self.applied.on_decision(&decision) {
             let notice = GroupFrame::Removed { member: member.id };
             self.send_frame(context, member.route(), notice);
         }
         match decision {
-            // Take a new snapshot after the format version is raised, because the new version may
-            // encode the state more exactly.
-            Decision::RaiseVersion(_) if self.snapshots.has_any() => self.snapshots.request(),
+            // Replace a snapshot of format version 1, which may encode the state less exactly.
+            Decision::RaiseVersion(..) if was_version_one && self.snapshots.has_any() => {
+                self.snapshots.request();
+            }
             Decision::RefuseRemoval { member, reason } => {
                 let refusal = Err(Error::rejected(reason.into_bytes()));
                 self.calls.waits.answer(Until::Removed(member), &refusal, &mut context.out);

@@ -218,9 +218,11 @@ impl Running {
             patience = (patience * 2).max(context.settings.options.timeout / 2);
         }
         let since = self.leadership.as_ref().and_then(|leadership| leadership.removal);
+        let wanted_format = self.machine.as_ref().map(|machine| machine.wanted_format);
         decide(&Situation {
             leader: self.own,
             version: state.version,
+            wanted_version: wanted_format.or(self.work.wanted_format).unwrap_or(state.version),
             members: &state.members,
             configuration: &self.applied.configuration,
             facts: &|member| self.facts_of(member, status, context),
@@ -248,6 +250,7 @@ impl Running {
             };
         };
         let route = self.route_of(member);
+        let version = self.applied.state.version;
         let directory = &context.peers.directory;
         let link = directory.link(route).filter(|_| route.folder.is_some());
         let is_connected = leadership.invitations.is_connected(member.id, route, directory);
@@ -260,7 +263,7 @@ impl Running {
                 && member.id.progress_in(&status.progress).is_some_and(has_last_step),
             is_connected,
             supports: link.map(|link| (link.folder, link.protocol)),
-            invitee: leadership.invitations.offered_folder(member, route, &context.peers),
+            invitee: leadership.invitations.offered_folder(member, route, version, &context.peers),
         }
     }
 
@@ -273,12 +276,9 @@ impl Running {
                 false
             }
             Step::Bind(bindings) => self.append_bindings(&bindings, context),
-            Step::RaiseVersion(bindings) => {
+            Step::RaiseVersion(version, bindings) => {
                 (bindings.is_empty() || self.append_bindings(&bindings, context))
-                    && self
-                        .node
-                        .propose(Decision::RaiseVersion(FormatVersion::LATEST).encode())
-                        .is_ok()
+                    && self.append_raise(version, context)
             }
             Step::Decide(decision) => self.node.propose(decision.encode()).is_ok(),
             Step::Change(kind, member) => {
@@ -292,6 +292,17 @@ impl Running {
         };
         if let Some(leadership) = self.leadership.as_mut().filter(|_| is_appended) {
             leadership.last_step = self.node.last_position().index;
+        }
+    }
+
+    fn append_raise(&mut self, version: FormatVersion, context: &mut Context) -> bool {
+        match (version >= FormatVersion::THREE).then(|| context.new_random_seed()).transpose() {
+            Ok(seed) => self.node.propose(Decision::RaiseVersion(version, seed).encode()).is_ok(),
+            Err(error) => {
+                let reason = format!("the system has no random numbers for the group: {error}");
+                self.warn(context, reason);
+                false
+            }
         }
     }
 
