@@ -66,11 +66,7 @@ class Statements(Database):
 def run(
     group: raftcore.Group[Statements], statements: Command, request_id: str | None = None
 ) -> list[list[Any]]:
-    try:
-        group.read(lambda it: it.check(statements))
-    except sqlite3.Error:
-        group.propose([])  # This stops a member that needs a restart, so that it is noticed.
-        raise
+    group.read(lambda it: it.check(statements))
     if request_id is None:
         return group.propose(statements)
     return group.propose_once(request_id, statements)

@@ -14,7 +14,6 @@ from ._host.digest import encoded
 from ._host.native import At, _is_in_callback
 from ._host.sqlite import bad_values, damage, digests, files, migrations
 from ._host.sqlite.connection import GuardedConnection
-from ._host.sqlite.errors import rejection_reason
 from ._host.sqlite.importing import steps
 from ._host.sqlite.snapshots import Snapshots
 from ._host.state_machine import StateMachine, overrides
@@ -33,10 +32,10 @@ class Database(StateMachine):
     the later ones, once and in order. Implement `apply` with the connection `db`. After a migration
     with the line `PRAGMA raftcore_rules = 2;`, writes can use the date and random functions.
 
-    A command that raises Rejected, violates a constraint or gives SQLite a bad value is rejected,
-    and leaves no change. Any other exception stops this member. Only commands and `on_deadline` can
-    write, and they cannot commit. `on_version` cannot write: put its changes into the migration.
-    Close the database after its host, with `close` or a `with` statement.
+    A command that raises Rejected, violates a constraint, gives SQLite a bad value or uses SQL that
+    raftcore refuses is rejected, and leaves no change. Any other exception stops this member. Only
+    commands and `on_deadline` can write, and they cannot commit. `on_version` cannot write: put its
+    changes into the migration. Close the database after its host, with `close` or `with`.
     """
 
     migrations: Sequence[str]
@@ -169,23 +168,34 @@ class Database(StateMachine):
         return is_small and self._raftcore_can_freeze_digest()
 
     def _raftcore_apply(self, command: Any, at: At) -> Any:
-        with self._raftcore_db._change(at):
+        db = self._raftcore_db
+        with db._change(at, is_command=True):
             try:
                 return self.apply(command, at)
             except Rejected as rejection:
-                bad_values.mark_for_persist(rejection, rejection.__context__)
+                bad_values.mark_for_persist(rejection, rejection.__context__, db)
                 raise
             except Exception as error:
-                if (reason := rejection_reason(error)) is not None:
+                if (reason := db._rejection_reason(error)) is not None:
                     self._raftcore_warnings.note(error)
                     # In a variable, the rejection would form a cycle that keeps the file locked.
-                    raise bad_values.mark_for_persist(Rejected(reason), error) from error
+                    raise bad_values.mark_for_persist(Rejected(reason), error, db) from error
                 if self.version_in_force < len(self.migrations) and str(error).startswith(_MISSING):
                     hint = (
                         f"until `upgrade`, only {self.version_in_force} of the migrations have run"
                     )
                     raise RuntimeError(f"{error}: {hint}") from error
                 raise
+
+    def _raftcore_use_seed(self, seed: bytes) -> None:
+        """The group has reached format 3."""
+        self._raftcore_db._functions.seed = seed
+        logging.getLogger("raftcore").info("%s uses format 3", self._raftcore_path)
+
+    def _raftcore_check_transaction(self) -> None:
+        """Raise if a read has ended the transaction."""
+        if not self._raftcore_db.in_transaction:
+            self._raftcore_db._in_transaction()
 
     def _raftcore_on_deadline(self, at: At) -> None:
         with self._raftcore_db._change(at):

@@ -32,6 +32,23 @@ class Scripted(Database):
         return names["result"]
 
 
+class InFormat2(Scripted):
+    """Judges its commands as a group does that still has a member of 0.1.9."""
+
+    def _raftcore_use_seed(self, seed):
+        pass
+
+
+def exhaust_memory(machine):
+    """A read in which SQLite itself runs out of memory, and so rolls back."""
+
+    def allocate():
+        raise MemoryError
+
+    sqlite3.Connection.create_function(machine.db, "allocate", 0, allocate)
+    machine.db.execute("SELECT allocate() FROM sqlite_master").fetchall()
+
+
 def sql(*statements):
     return "\n".join(f"result = db.execute({it!r}).fetchall()" for it in statements)
 

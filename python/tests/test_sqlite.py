@@ -10,6 +10,7 @@ import pytest
 from sqlite_support import (
     SCHEMA,
     SWITCH,
+    InFormat2,
     Scripted,
     committed,
     forget_scripts,
@@ -25,9 +26,12 @@ import raftcore as raft
 from raftcore.testing import SimulationFailure
 
 
+in_format_2 = pytest.mark.parametrize("group", [InFormat2], indirect=True)
+
+
 @pytest.fixture
-def group(tmp_path):
-    with started(tmp_path) as group:
+def group(tmp_path, request):
+    with started(tmp_path, getattr(request, "param", Scripted)) as group:
         group.propose(sql("INSERT INTO t (n) VALUES (1)"))
         group.snapshot()
         group.propose(sql("INSERT INTO t (n) VALUES (2)"))
@@ -83,6 +87,7 @@ BAD_VALUES = {
 }
 
 
+@in_format_2
 def test_a_rejected_command_changes_nothing_and_commits_nothing(group, tmp_path):
     before = group.read(Scripted.state_digest)
     for command, reason in REJECTED.items():
@@ -105,7 +110,7 @@ def sqlite_authorizes_defaults():
 @pytest.mark.parametrize("default", ["CURRENT_TIMESTAMP", "(1 + random())"])
 def test_a_refused_default_is_rejected_or_else_skipped(tmp_path, default):
     stops = sqlite_authorizes_defaults()
-    with started(tmp_path) as group:
+    with started(tmp_path, InFormat2) as group:
         group.propose(sql("INSERT INTO t (n) VALUES (1)"))
         before = group.read(Scripted.state_digest)
         command = sql("INSERT INTO t (n) VALUES (3)", f"CREATE TABLE u (n DEFAULT {default})")
@@ -113,7 +118,7 @@ def test_a_refused_default_is_rejected_or_else_skipped(tmp_path, default):
             group.propose(command)
         if stops:
             group.skip_command(group.status().failed_command)
-    with started(tmp_path) as group:
+    with started(tmp_path, InFormat2) as group:
         assert group.read(Scripted.state_digest) == before
 
 
@@ -137,6 +142,25 @@ def test_a_bad_value_changes_nothing_and_commits_earlier_commands(group, tmp_pat
     assert committed(tmp_path / "db", "SELECT n FROM t") == [(1,), (2,)]
 
 
+@pytest.mark.parametrize(("command", "reason"), REFUSED.items())
+def test_a_refused_statement_rejects_its_command(group, command, reason):
+    before = group.read(Scripted.state_digest)
+    with pytest.raises(raft.Rejected, match=reason):
+        group.propose(sql("INSERT INTO t (n) VALUES (3)") + "\n" + command)
+    assert group.read(Scripted.state_digest) == before
+    assert group.propose(sql("SELECT count(*) FROM t")) == [(2,)]
+
+
+def test_what_format_2_rejects_is_rejected_in_format_3(group):
+    before = group.read(Scripted.state_digest)
+    defaults = [sql(f"CREATE TABLE u (n DEFAULT {it})") for it in ("CURRENT_DATE", "(random())")]
+    for command in (*REJECTED, *defaults):
+        with pytest.raises(raft.Rejected):
+            group.propose(sql("INSERT INTO t (n) VALUES (3)") + "\n" + command)
+        assert group.read(Scripted.state_digest) == before, command
+
+
+@in_format_2
 @pytest.mark.parametrize(("command", "reason"), REFUSED.items())
 def test_a_refused_statement_stops_the_member_and_commits_nothing(group, tmp_path, command, reason):
     with pytest.raises(raft.OutcomeUnknown) as caught:
@@ -200,17 +224,17 @@ except sqlite3.Error: raise raft.Rejected("failed") from None
 
 
 @pytest.mark.parametrize(
-    ("command", "reason"),
+    ("kind", "command", "reason"),
     [
-        (sql("INSERT OR ROLLBACK INTO t (n) VALUES (-1)"), "has ended it"),
-        (SWALLOWS_ROLLBACK, "has ended it"),
-        (sql("INSERT INTO t (n) VALUES (zeroblob(100000))"), "disk is full"),
-        (REJECTS_FULL_DISK, "disk is full"),
-        (sql("DELETE FROM t", "SELECT unknown FROM t"), "no such column"),
+        (InFormat2, sql("INSERT OR ROLLBACK INTO t (n) VALUES (-1)"), "has ended it"),
+        (InFormat2, SWALLOWS_ROLLBACK, "has ended it"),
+        (Scripted, sql("INSERT INTO t (n) VALUES (zeroblob(100000))"), "disk is full"),
+        (Scripted, REJECTS_FULL_DISK, "disk is full"),
+        (Scripted, sql("DELETE FROM t", "SELECT unknown FROM t"), "no such column"),
     ],
 )
-def test_a_failure_stops_the_member_and_nothing_more_is_written(tmp_path, command, reason):
-    with started(tmp_path) as group:
+def test_a_failure_stops_the_member_and_nothing_more_is_written(tmp_path, kind, command, reason):
+    with started(tmp_path, kind) as group:
         group.propose(sql("INSERT INTO t (n) VALUES (1)"))
         group.snapshot()
         group.propose(sql("INSERT INTO t (n) VALUES (2)"))

@@ -1,14 +1,17 @@
 """A read after whose error SQLite rolls back the uncommitted commands."""
 
 import os
+import re
 import sqlite3
 import subprocess
 import sys
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
 from conftest import require_program
-from sqlite_support import query, sql, started
+from processes import wait_until
+from sqlite_support import exhaust_memory, query, sql, started
 
 import raftcore as raft
 
@@ -24,26 +27,50 @@ def follow_the_advice(folder, read, cause):
             group.propose(sql(FILL))
         with pytest.raises((sqlite3.OperationalError, MemoryError), match=advice):
             group.read(read)
-        with pytest.raises(sqlite3.DatabaseError, match=advice):
+        wait_until("the stop", lambda: group.status().stopped)
+        assert not group.status().is_ready
+        assert re.search(advice, group.status().stopped)
+        with pytest.raises(raft.StoppedError, match=advice):
             query(group, COUNT)
-        with pytest.raises(raft.OutcomeUnknown, match=advice):
-            group.propose(sql(FILL))
-        reason = group.status().stopped
-        assert "cannot be applied: " in reason and "OR ROLLBACK" not in reason
     with started(folder) as group:
-        assert query(group, COUNT) == [(10_100,)]
+        assert query(group, COUNT) == [(10_000,)]
 
 
-def allocate():
+def allocate(*_):
     raise MemoryError
 
 
-def test_a_read_without_memory_is_named_and_cured_by_a_restart(tmp_path, caplog):
+class Allocating:
+    step = finalize = allocate
+
+
+@pytest.mark.parametrize("call", ["allocate()", "collect(n)"])
+def test_a_function_without_memory_fails_only_its_read(tmp_path, call):
     def read(machine):
         machine.db.create_function("allocate", 0, allocate)
-        machine.db.execute("SELECT allocate() FROM t").fetchall()
+        machine.db.create_aggregate("collect", 1, Allocating)
+        machine.db.execute(f"SELECT {call} FROM t").fetchall()
 
-    follow_the_advice(tmp_path, read, "out of memory")
+    with started(tmp_path) as group:
+        group.propose(sql(FILL))
+        with pytest.raises(MemoryError):
+            group.read(read)
+        group.propose(sql(FILL))
+        assert query(group, COUNT) == [(200,)]
+
+
+def test_a_read_that_hides_the_loss_of_the_transaction_stops_its_member_too(tmp_path):
+    def read(machine):
+        with suppress(MemoryError):
+            exhaust_memory(machine)
+
+    with started(tmp_path) as group:
+        group.read(read)
+        wait_until("the stop", lambda: group.status().stopped)
+
+
+def test_a_read_without_memory_is_named_and_cured_by_a_restart(tmp_path, caplog):
+    follow_the_advice(tmp_path, exhaust_memory, "out of memory")
     assert f"{tmp_path / 'db'}: out of memory" in caplog.text
 
 

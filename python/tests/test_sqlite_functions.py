@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 import pytest
 from sqlite_support import (
     SWITCH,
+    InFormat2,
     Scripted,
     forget_scripts,
     query,
@@ -180,7 +181,9 @@ def test_what_stays_refused_in_a_migration(tmp_path, script, reason):
 
 
 def test_the_rules_change_only_with_the_upgrade_and_then_stay(tmp_path):
-    kind = with_scripts("CREATE TABLE t (n)", f"-- Allow dates.\n{SWITCH.lower()}")
+    class Switching(InFormat2):
+        migrations = ("CREATE TABLE t (n)", f"-- Allow dates.\n{SWITCH.lower()}")
+
     attempts = """
 result = []
 for statement in ("SELECT date('2020-01-31', '+1 day')", "PRAGMA foreign_keys = OFF"):
@@ -188,7 +191,7 @@ for statement in ("SELECT date('2020-01-31', '+1 day')", "PRAGMA foreign_keys = 
     except sqlite3.Error as error: result.append(str(error))
 db.execute("PRAGMA foreign_keys = ON")
 """
-    with started(tmp_path, kind) as group:
+    with started(tmp_path, Switching) as group:
         refusal, ignored = group.propose(attempts)
         assert SWITCH in refusal
         assert ignored == []
@@ -197,7 +200,7 @@ db.execute("PRAGMA foreign_keys = ON")
     for is_restored in (False, True):
         if is_restored:
             (tmp_path / "db").unlink()
-        with started(tmp_path, kind) as group:
+        with started(tmp_path, Switching) as group:
             rows, refusal = group.propose(attempts)
             assert rows == [("2020-02-01",)]
             assert "cannot switch foreign keys off" in refusal

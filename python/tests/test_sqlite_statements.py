@@ -5,7 +5,7 @@ import sqlite3
 import time
 
 import pytest
-from sqlite_support import copy_as_after_a_crash, query, started
+from sqlite_support import exhaust_memory, copy_as_after_a_crash, query, started
 from test_examples_in_kit import ROOT, definitions_of
 
 import raftcore as raft
@@ -114,19 +114,19 @@ def test_run_refuses_what_it_cannot_check(guide, kind, tmp_path, statements):
         assert group.index() == 0
 
 
-@pytest.mark.parametrize(
-    "statements",
-    [
-        ["CREATE VIRTUAL TABLE other USING mine"],
-        ["INSERT OR ROLLBACK INTO stock VALUES ('rice', 2)"],
-    ],
-    ids=str,
-)
-def test_what_run_cannot_catch_is_cured_by_a_skip(guide, kind, tmp_path, statements):
+def test_or_rollback_rejects_only_its_command(guide, kind, tmp_path):
+    with started(tmp_path, kind) as group:
+        guide.add(group, "rice", 1)
+        with pytest.raises(raft.Rejected, match="write ABORT"):
+            guide.run(group, [("INSERT OR ROLLBACK INTO stock VALUES ('rice', 2)", [])])
+        assert query(group, "SELECT * FROM stock") == [("rice", 1)]
+
+
+def test_what_run_cannot_catch_is_cured_by_a_skip(guide, kind, tmp_path):
     with started(tmp_path, kind) as group:
         guide.add(group, "rice", 1)
         with pytest.raises(raft.OutcomeUnknown):
-            guide.run(group, [(it, []) for it in statements])
+            guide.run(group, [("CREATE VIRTUAL TABLE other USING mine", [])])
         group.skip_command(group.status().failed_command)
     with started(tmp_path, kind) as group:
         assert query(group, "SELECT * FROM stock") == [("rice", 1)]
@@ -247,17 +247,11 @@ def test_run_passes_a_statement_whose_plan_has_bytes_that_are_no_text(guide, kin
 
 
 def test_a_member_that_needs_a_restart_stops_without_an_unchecked_command(guide, kind, tmp_path):
-    def allocate():
-        raise MemoryError
-
     with started(tmp_path, kind) as group:
         guide.add(group, "tea", 1)
-        group.read(lambda it: it.db.create_function("allocate", 0, allocate))
-        with pytest.raises(MemoryError):
-            group.read(lambda it: it.select("SELECT allocate() FROM stock"))
-        with pytest.raises(sqlite3.DatabaseError, match="restart this member"):
-            group.read(lambda it: it.select("SELECT * FROM stock"))
-        with pytest.raises(raft.OutcomeUnknown, match="restart this member"):
+        with pytest.raises((MemoryError, raft.StoppedError), match="restart this member"):
+            group.read(exhaust_memory)
+        with pytest.raises(raft.StoppedError, match="restart this member"):
             guide.run(group, [("UPDATE stock SET item = now()", [])])
         assert not group.status().is_ready
     with started(tmp_path, kind) as group:

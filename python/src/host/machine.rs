@@ -111,6 +111,7 @@ impl Machine {
         shared.values.use_codec_of(object)?;
         shared.set_object(Some(object.clone().unbind()));
         shared.set_format_version(1);
+        shared.is_sqlite.store(is_sqlite, Ordering::Relaxed);
         let object = ForkSafe::new(object.clone().unbind());
         Ok(Self {
             object,
@@ -512,6 +513,27 @@ impl StateMachine for Machine {
 
     fn set_format_version(&mut self, version: u32) {
         self.shared.set_format_version(version);
+    }
+
+    fn wanted_format_version(&self) -> u32 {
+        if self.is_sqlite { 3 } else { 2 }
+    }
+
+    fn set_random_seed(&mut self, seed: [u8; 16]) -> io::Result<()> {
+        if !self.is_sqlite {
+            return Ok(());
+        }
+        self.call(|py, object| {
+            object.call_method1("_raftcore_use_seed", (PyBytes::new(py, &seed),)).map(drop)
+        })
+    }
+
+    fn check_after_reads(&mut self) -> io::Result<()> {
+        // Taking the GIL again would slow every read down.
+        if !self.shared.has_lost_transaction.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+        self.call(|_, object| object.call_method0("_raftcore_check_transaction").map(drop))
     }
 }
 

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Mutex, OnceLock};
 
 use pyo3::exceptions::PyBaseException;
+use pyo3::intern;
 use pyo3::prelude::*;
 
 use super::context::call_back;
@@ -32,6 +33,10 @@ pub(super) struct Shared {
     format_version: AtomicU32,
     /// Whether the host has called a method that may change the state machine.
     pub(super) is_used: AtomicBool,
+    /// Whether the state machine is an SQLite database.
+    pub(super) is_sqlite: AtomicBool,
+    /// Whether SQLite has rolled back the uncommitted commands during a read.
+    pub(super) has_lost_transaction: AtomicBool,
     /// The exception that stopped the state machine.
     pub(super) failure: ForkSafe<OnceLock<Py<PyBaseException>>>,
     /// The name of the function that was last passed to `read`. Recorded only in a simulation.
@@ -82,7 +87,14 @@ impl Shared {
                 let name = states.call_method1("describe_function", (function,))?.extract()?;
                 *lock(last_read) = name;
             }
-            self.values.encode(&function.bind(py).call1((object.ok_or_else(closed)?,))?)
+            let object = object.ok_or_else(closed)?;
+            let result = function.bind(py).call1((&object,));
+            let encoded = result.and_then(|result| self.values.encode(&result));
+            if self.is_sqlite.load(Ordering::Relaxed) {
+                let checked = object.call_method0(py, intern!(py, "_raftcore_check_transaction"));
+                self.has_lost_transaction.store(checked.is_err(), Ordering::Relaxed);
+            }
+            encoded
         };
         ForkSafe::new(call_back(read).unwrap_or_else(|ended| Err(ended.into())))
     }

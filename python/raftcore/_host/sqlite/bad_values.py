@@ -9,23 +9,21 @@ import sqlite3
 from ..._errors import Rejected
 from ..state_machine import log_warning
 from . import errors
+from .connection import GuardedConnection
 
-# How `sqlite3` reports a wrong number of parameters, a missing name, or no sequence at all.
-_BINDING_TEXTS = (
-    "Incorrect number of bindings supplied",
-    "You did not supply a value for binding parameter",
-    "Binding ",
-    "parameters are of unsupported type",
-)
 # A program that builds its statements from a client's input has any number of them.
 _MAX_WARNINGS = 100
 _SHOWN_CHARACTERS = 200
 
 
-def mark_for_persist(rejection: Rejected, cause: BaseException | None) -> Rejected:
+def mark_for_persist(
+    rejection: Rejected, cause: BaseException | None, db: GuardedConnection
+) -> Rejected:
     """If a bad value is the cause, have the host persist, so that no restart judges the command
     again. A violated constraint is the usual way to reject, and so would make it commit often."""
-    if not isinstance(cause, Exception) or errors.rejection_reason(cause) is None:
+    if not isinstance(cause, Exception):
+        return rejection
+    if errors.rejection_reason(cause, has_format_3=db._has_format_3) is None:
         return rejection
     if errors.code(errors.unwrapped(cause)) != sqlite3.SQLITE_CONSTRAINT:
         vars(rejection)["_raftcore_needs_persist"] = True
@@ -41,7 +39,7 @@ class BindingWarnings:
     def note(self, cause: Exception) -> None:
         error = errors.unwrapped(cause)
         statement = errors.statement_of(error)
-        if statement is None or not str(error).startswith(_BINDING_TEXTS):
+        if statement is None or not str(error).startswith(errors.BINDING_TEXTS):
             return
         if statement in self._statements or len(self._statements) >= _MAX_WARNINGS:
             return

@@ -11,7 +11,7 @@ from ..native import At, _is_in_callback
 from ..state_machine import log_warning
 from . import damage, errors, files, rules
 from .cursors import CursorOwner
-from .functions import FAILED, INVALID_TEXT, Functions
+from .functions import CALLBACK_FAILED, FAILED, INVALID_TEXT, Functions
 
 _DEFINITIONS = (
     sqlite3.SQLITE_CREATE_TABLE,
@@ -28,6 +28,7 @@ _ALTERATIONS = (
 )
 _WRITES = (sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_DELETE)
 _STATISTICS = ("sqlite_stat1", "sqlite_stat4")
+_NAME_A_TABLE = "with ANALYZE, name a table, as in `ANALYZE stock`"
 _SECOND_WRITER = (
     "another connection has written to the SQLite file, checkpointed it or locked it: end that "
     "program, and restart this member, which then rebuilds the file"
@@ -56,7 +57,7 @@ class GuardedConnection(CursorOwner):
             PRAGMA temp_store = {"DEFAULT" if _has_temporary_folder() else "MEMORY"};
         """)
         self._is_trusted = self._has_new_schema = self._has_second_rules = False
-        self._has_changes = False
+        self._has_changes = self._is_command = False
         # How often the authorizer was asked about an ALTER or a DROP.
         self._alterations = 0
         # In a trial: the schema's rowids of the virtual tables that are older than its migrations.
@@ -81,34 +82,68 @@ class GuardedConnection(CursorOwner):
         watched = self._functions.watched(name, func, is_pure=options.get("deterministic", False))
         super().create_function(name, narg, watched, **options)
 
+    def create_aggregate(self, name: str, n_arg: int, aggregate_class: Any, /) -> None:
+        super().create_aggregate(name, n_arg, self._functions.watched_aggregate(aggregate_class))
+
+    def create_window_function(self, name: str, n_arg: int, aggregate_class: Any, /) -> None:
+        watched = aggregate_class and self._functions.watched_aggregate(aggregate_class)
+        super().create_window_function(name, n_arg, watched)
+
     def backup(self, target: sqlite3.Connection, **options: Any) -> None:
         # `sqlite3` would wait forever for the end of the transaction.
         if self.in_transaction:
-            raise sqlite3.NotSupportedError(f"this connection is in a transaction: {rules.EXPORT}")
+            reason = f"this connection is in a transaction: {rules.EXPORT}"
+            raise errors.tag_fault_of_command(sqlite3.NotSupportedError(reason))
         super().backup(target, **options)
 
     def close(self) -> None:
         # A program that has kept the connection may still close it after its host.
         if _is_in_callback() or self._functions.position is not None:
-            raise sqlite3.DatabaseError("raftcore owns the connection: remove `close`")
+            reason = "raftcore owns the connection: remove `close`"
+            raise errors.tag_fault_of_command(sqlite3.DatabaseError(reason))
         self._close()
 
     def _close(self) -> None:
         super().close()
         self._functions.close()
 
+    @property
+    def _has_format_3(self) -> bool:
+        return self._functions.seed is not None
+
     def _on_statement(self) -> None:
         self._refusal = self._functions.failure = None
-        self._functions.is_failure_of_program = False
+        self._functions.is_failure_of_program = self._functions.has_hidden_memory_error = False
+
+    def _on_prepare(self, sql: str) -> None:
+        position = self._functions.position
+        if self._is_trusted or position is None or not self._has_format_3:
+            return
+        self._on_statement()
+        try:
+            sql.encode()
+        except UnicodeEncodeError as error:
+            errors.tag_fault_of_command(error)
+            raise
+        self._refusal = rules.refusal_of_text(
+            sql,
+            is_command=self._is_command,
+            is_migration=isinstance(position, int),
+            has_second_rules=self._has_second_rules,
+        )
+        if self._refusal:
+            raise errors.not_authorized(self._refusal)
 
     def _on_error(self, error: BaseException, statement: str | None, *, is_prepared: bool) -> None:
+        if self._functions.has_hidden_memory_error and str(error).startswith(CALLBACK_FAILED):
+            raise MemoryError from error
         # A virtual table runs statements of its own, and may hide why they have failed.
         is_program = self._refusal or self._functions.is_failure_of_program
         self._note(error)
         self._note_end_by_read(error)
         self._explain(error)
-        if is_prepared and not is_program:
-            errors.tag_if_bad_value(error, statement)
+        if not is_program:
+            errors.tag_if_bad_value(error, statement, is_prepared=is_prepared)
 
     def _note(self, error: BaseException) -> None:
         if self._functions.position is None or not errors.is_fault_of_machine(error):
@@ -145,11 +180,11 @@ class GuardedConnection(CursorOwner):
     def _explain(self, error: BaseException) -> None:
         """Replace SQLite's text if it does not give the reason, or add the cure."""
         refusal, self._refusal = self._refusal, None
-        if self._has_second_rules and errors.is_bad_statement(error) and str(error) == FAILED:
-            refusal = self._functions.failure or INVALID_TEXT
-        if refusal and errors.is_bad_statement(error):
+        if errors.is_bad_statement(error) and (refusal := self._why_failed(error) or refusal):
             error.args = (refusal,)
             errors.tag_refusal(error, refusal)
+            if self.in_transaction and not self._functions.is_failure_of_program:
+                errors.tag_fault_of_command(error)
         if isinstance(self._functions.position, At):
             damage.append_cure(error, self._path)
         if self._functions.position is not None:
@@ -161,6 +196,24 @@ class GuardedConnection(CursorOwner):
             error.args = (
                 f"{error}: a read or `on_version` cannot write; use a command or migration",
             )
+
+    def _why_failed(self, error: BaseException) -> str | None:
+        """Why a function has failed, if the error says only that it has."""
+        failure = self._functions.failure
+        if str(error) == FAILED and (self._has_second_rules or self._has_format_3):
+            return failure or INVALID_TEXT
+        if str(error).startswith(CALLBACK_FAILED) and self._has_format_3 and not failure:
+            return INVALID_TEXT
+        return None
+
+    def _rejection_reason(self, error: Exception) -> str | None:
+        """Judge an exception that has left `apply`. None means that it stops the member."""
+        original = errors.unwrapped(error)
+        if self._refusal and self._has_format_3:  # No cursor of ours sees a refused `commit`.
+            self._explain(original)
+        reason = errors.rejection_reason(error, has_format_3=self._has_format_3)
+        is_own_table = errors.refusal_of(original) == rules.OWN_TABLES
+        return f"{reason}: {_NAME_A_TABLE}" if reason and is_own_table else reason
 
     @contextmanager
     def _rows(self, sql: str, *values: object) -> Generator[sqlite3.Cursor]:
@@ -254,13 +307,13 @@ class GuardedConnection(CursorOwner):
         self._has_new_statistics = False
 
     @contextmanager
-    def _change(self, position: At | int) -> Generator[None]:
+    def _change(self, position: At | int, *, is_command: bool = False) -> Generator[None]:
         """Allow writes, for a command, a timer, or the migration with this number. Rejected undoes
         them, and any other exception abandons the transaction."""
         # The write gives `lastrowid` and `changes()` the same value on all members.
         reset = "REPLACE INTO raft_mark VALUES (0, NULL)"
         self._in_transaction("PRAGMA query_only = OFF", reset, "SAVEPOINT raft_mark")
-        self._has_changes, self._has_new_schema = True, False
+        self._has_changes, self._has_new_schema, self._is_command = True, False, is_command
         self._on_statement()
         self._functions.position, self._functions.draws = position, 0
         try:
@@ -278,7 +331,7 @@ class GuardedConnection(CursorOwner):
             self._explain(error)
             # The hint comes only here, because `apply` may put the text into a replicated result.
             if errors.refusal_of(error) == rules.OWN_TABLES:
-                error.args = (f"{error}: with ANALYZE, name a table, as in `ANALYZE stock`",)
+                error.args = (f"{error}: {_NAME_A_TABLE}",)
             self._abandon()
             raise
         finally:
@@ -335,14 +388,18 @@ class GuardedConnection(CursorOwner):
     def _why_refused(self, action: int, first: str, second: str, schema: str | None) -> str | None:
         position = self._functions.position
         if action == sqlite3.SQLITE_PRAGMA:
-            needs_foreign_keys = self._has_second_rules and isinstance(position, At)
+            is_strict = self._has_second_rules or self._has_format_3
+            needs_foreign_keys = is_strict and isinstance(position, At)
             return rules.refusal_of_pragma(first, second, needs_foreign_keys=needs_foreign_keys)
         if not self.in_transaction:
             return self._no_transaction
         is_changing = position is not None
         if action == sqlite3.SQLITE_FUNCTION and is_changing:
             return rules.refusal_of_function(second, has_second_rules=self._has_second_rules)
-        return rules.refusal_of_action(action, first, second, schema, is_changing=is_changing)
+        refusal = rules.refusal_of_action(action, first, second, schema, is_changing=is_changing)
+        if is_changing and self._has_format_3:
+            return refusal or rules.refusal_of_table(action, first, second)
+        return refusal
 
 
 class Observer:

@@ -11,7 +11,7 @@ from weakref import WeakSet
 from .errors import hides_memory_error
 
 _ENDED = "Cannot operate on a closed cursor: fetch rows in the command or read that selects them"
-_ERRORS = (sqlite3.Error, MemoryError, OverflowError, UnicodeError)
+_ERRORS = (sqlite3.Error, MemoryError, OverflowError, ValueError, TypeError, BufferError)
 _next_row = sqlite3.Cursor.__next__
 
 
@@ -122,6 +122,7 @@ class CursorOwner(sqlite3.Connection):
 
     def __call__(self, sql: str, /) -> Any:
         """Prepare a statement. `sqlite3` calls this for each one that it has not cached."""
+        self._on_prepare(sql)
         statement = super().__call__(sql)
         self._prepared_count += 1
         return statement
@@ -151,6 +152,9 @@ class CursorOwner(sqlite3.Connection):
 
     def _on_statement(self) -> None:
         """Called before a cursor executes a statement."""
+
+    def _on_prepare(self, sql: str) -> None:
+        """Called before any cursor prepares a statement, also one from `sqlite3.Cursor(db)`."""
 
     def _on_error(self, error: BaseException, statement: str | None, *, is_prepared: bool) -> None:
         """Called with a cursor's error, before the application can hide it. `statement` is None

@@ -2,7 +2,7 @@
 
 import sqlite3
 
-from .functions import INVALID_TEXT, LOCAL_TIME
+from .functions import CALLBACK_FAILED, INVALID_TEXT, LOCAL_TIME
 
 # With these codes, a command's values are at fault, on every member alike.
 _BAD_VALUE = (sqlite3.SQLITE_CONSTRAINT, sqlite3.SQLITE_MISMATCH, sqlite3.SQLITE_TOOBIG)
@@ -14,8 +14,30 @@ _RELEASED_TEXTS = (
     LOCAL_TIME,
     INVALID_TEXT,
 )
-# How `sqlite3` reports the failure of a function, an aggregate or a window function.
-_CALLBACK_TEXTS = ("user-defined ", "unable to set result from user-defined ")
+# How `sqlite3` reports a wrong number of parameters, a missing name, or no sequence at all.
+BINDING_TEXTS = (
+    "Incorrect number of bindings supplied",
+    "You did not supply a value for binding parameter",
+    "Binding ",
+    "parameters are of unsupported type",
+)
+# From format 3 on, these reject too. A cursor cannot tag them: they come from preparing a
+# statement, from a blob, or from `sqlite3.Cursor(db)`.
+_TEXTS_SINCE_FORMAT_3 = (
+    *BINDING_TEXTS,
+    "Error binding parameter",
+    "Could not decode to UTF-8",
+    "too many SQL variables",
+    "variable number must be between",
+    "You can only execute one statement at a time",
+    "the query contains a null character",
+    "no such rowid",
+    "cannot open value of type",
+    "data longer than blob length",
+    "offset out of blob range",
+    "Blob index out of range",
+    "Blob slice assignment is wrong size",
+)
 # A virtual table is created only when its statement runs. Other members may have the extension.
 _EXTENSION_TEXTS = (
     "no such module",
@@ -27,6 +49,7 @@ _EXTENSION_TEXTS = (
 # If binding fails while another cursor is being read, `sqlite3` reports that cursor's SQLITE_ROW.
 _FAILED_ON_VALUE = (*_BAD_VALUE, sqlite3.SQLITE_ERROR, sqlite3.SQLITE_RANGE, sqlite3.SQLITE_ROW)
 _TAG = "_raftcore_is_bad_value"
+_TAG_SINCE_FORMAT_3 = "_raftcore_is_fault_of_command"
 _REFUSAL = "_raftcore_refusal"
 _BAD_STATEMENT = (sqlite3.SQLITE_ERROR, sqlite3.SQLITE_AUTH, sqlite3.SQLITE_SCHEMA)
 _FAULT_OF_MACHINE = (
@@ -51,13 +74,18 @@ def code(error: BaseException) -> int:
     return _extended_code(error) & 0xFF
 
 
-def tag_if_bad_value(error: BaseException, statement: str | None) -> None:
-    """Tag the error that a cursor has just caught in binding, running or decoding a prepared
-    statement, unless the program or this machine is at fault."""
+def tag_if_bad_value(error: BaseException, statement: str | None, *, is_prepared: bool) -> None:
+    """Tag the error that a cursor has just caught in binding, running or decoding a statement,
+    unless the program or this machine is at fault."""
     # A deeper frame belongs to the program: an adapter, a factory, or a generator of parameters.
     has_deeper_frame = error.__traceback__ and error.__traceback__.tb_next
-    is_program = has_deeper_frame or str(error).startswith(_CALLBACK_TEXTS + _EXTENSION_TEXTS)
+    is_program = has_deeper_frame or str(error).startswith(CALLBACK_FAILED + _EXTENSION_TEXTS)
     if is_program or is_fault_of_machine(error):
+        return
+    if isinstance(error, TypeError | ValueError | BufferError):
+        tag_fault_of_command(error)
+    # The rest is the rule of format 2, by which old logs replay.
+    if not is_prepared or not isinstance(error, sqlite3.Error | OverflowError | UnicodeError):
         return
     # A stored log can have such a command that was applied: Python before 3.14 bound the sequence.
     if isinstance(error, sqlite3.ProgrammingError) and "is a named parameter" in str(error):
@@ -66,13 +94,26 @@ def tag_if_bad_value(error: BaseException, statement: str | None) -> None:
         setattr(error, _TAG, statement)
 
 
-def rejection_reason(error: Exception) -> str | None:
+def tag_fault_of_command[Error: BaseException](error: Error) -> Error:
+    """Have this error reject its command from format 3 on."""
+    setattr(error, _TAG_SINCE_FORMAT_3, True)
+    return error
+
+
+def rejection_reason(error: Exception, *, has_format_3: bool) -> str | None:
     """Judge an exception that has left `apply`. None means that it stops the member."""
     has_text = isinstance(error, sqlite3.Error | OverflowError)
     if code(error) in _BAD_VALUE or (has_text and str(error).startswith(_RELEASED_TEXTS)):
         return str(error)
     original = unwrapped(error)
-    return str(original) if hasattr(original, _TAG) else None
+    is_rejected = hasattr(original, _TAG) or (has_format_3 and _is_fault_of_command(original))
+    return str(original) if is_rejected else None
+
+
+def _is_fault_of_command(error: BaseException) -> bool:
+    has_text = isinstance(error, sqlite3.Error | ValueError | IndexError)
+    has_known_text = has_text and str(error).startswith(_TEXTS_SINCE_FORMAT_3)
+    return has_known_text or hasattr(error, _TAG_SINCE_FORMAT_3)
 
 
 def unwrapped(error: BaseException) -> BaseException:
@@ -83,6 +124,13 @@ def unwrapped(error: BaseException) -> BaseException:
 def statement_of(error: BaseException) -> str | None:
     """The statement whose start has failed because of a bad value."""
     return getattr(error, _TAG, None)
+
+
+def not_authorized(refusal: str) -> sqlite3.DatabaseError:
+    """The error that SQLite would raise if the authorizer had refused."""
+    error = sqlite3.DatabaseError(refusal)
+    error.sqlite_errorcode, error.sqlite_errorname = sqlite3.SQLITE_AUTH, "SQLITE_AUTH"
+    return error
 
 
 def tag_refusal(error: BaseException, refusal: str) -> None:

@@ -10,10 +10,10 @@ from typing import Any
 
 from ..native import At
 
-_DATE_FUNCTIONS = ("date", "time", "datetime", "julianday", "unixepoch", "strftime", "timediff")
+DATE_FUNCTIONS = ("date", "time", "datetime", "julianday", "unixepoch", "strftime", "timediff")
 # SQLite calls these for the keywords of the same name.
 _KEYWORDS = {"current_date": "date", "current_time": "time", "current_timestamp": "datetime"}
-REPLACED = frozenset((*_DATE_FUNCTIONS, *_KEYWORDS, "random", "randomblob"))
+REPLACED = frozenset((*DATE_FUNCTIONS, *_KEYWORDS, "random", "randomblob"))
 
 # Which arguments are time values. The later ones are modifiers.
 _TIME_VALUES = {"strftime": range(1, 2), "timediff": range(2)}
@@ -24,6 +24,8 @@ LOCAL_TIME = "'localtime' and 'utc' depend on the machine: in a write, pass an o
 INVALID_TEXT = "a function got or returned an unsupported value, as a text that is not UTF-8"
 # All that `sqlite3` says if a function raises, or if it cannot convert an argument or the result.
 FAILED = "user-defined function raised exception"
+# How it reports the failure of a function, an aggregate or a window function.
+CALLBACK_FAILED = ("user-defined ", "unable to set result from user-defined ")
 _NO_TIME = (
     "a migration has no time, but a statement, default, check or trigger asks for 'now': give the "
     "column a fixed value, create the trigger afterwards, or write the rows in a command"
@@ -40,6 +42,8 @@ class Functions:
     def __init__(self) -> None:
         # What is running: a command or timer, the migration with this number, or else a read.
         self.position: At | int | None = None
+        # The group's secret, from format 3 on.
+        self.seed: bytes | None = None
         # How often it has asked for random bytes.
         self.draws = 0
         # The real time in the last statement of a read, once it has asked for that.
@@ -48,6 +52,8 @@ class Functions:
         self.failure: str | None = None
         # Whether that function is one of the application's.
         self.is_failure_of_program = False
+        # Whether it has run out of memory in a read, which SQLite was not told.
+        self.has_hidden_memory_error = False
         # Whether an upgrade is being tried, and which of the application's functions ended that.
         self.is_trial = False
         self.untried: str | None = None
@@ -61,7 +67,7 @@ class Functions:
         """Without `has_time`, the date functions are like SQLite's own: they may be used in an
         index or a generated column, where they refuse 'now'."""
         create = partial(sqlite3.Connection.create_function, db)
-        for name in filter(self._exists, _DATE_FUNCTIONS):
+        for name in filter(self._exists, DATE_FUNCTIONS):
             count = 2 if name == "timediff" else -1
             create(name, count, partial(self._date, name, has_time), deterministic=not has_time)
         for keyword, name in _KEYWORDS.items():
@@ -82,11 +88,44 @@ class Functions:
             try:
                 return function(*arguments)
             except BaseException as error:
-                self.failure = f"{FAILED} {type(error).__name__}"
-                self.is_failure_of_program = True
+                self._note_failure(error)
                 raise
 
         return call
+
+    def watched_aggregate(self, create: Callable[[], Any]) -> type:
+        """As `watched`, for the class of an aggregate or a window function."""
+        create = self.watched("", create, is_pure=True)
+
+        def forwarded(name: str) -> Callable[..., Any]:
+            def call(wrapper: Any, *arguments: Any) -> Any:
+                try:
+                    return getattr(wrapper.aggregate, name)(*arguments)
+                except BaseException as error:
+                    self._note_failure(error)
+                    raise
+
+            return call
+
+        class Watched:
+            step, inverse = forwarded("step"), forwarded("inverse")
+            value, finalize = forwarded("value"), forwarded("finalize")
+
+            def __init__(self) -> None:
+                self.aggregate = create()
+
+        return Watched
+
+    def _note_failure(self, error: BaseException) -> None:
+        # `sqlite3` leaves its failure to decode an aggregate's argument pending for the next call.
+        if isinstance(error, SystemError) and isinstance(error.__cause__, UnicodeDecodeError):
+            return
+        self.failure = f"{FAILED} {type(error).__name__}"
+        self.is_failure_of_program = True
+        # If a read passed this on, SQLite would roll back the uncommitted commands.
+        if isinstance(error, MemoryError) and self.position is None:
+            self.has_hidden_memory_error = True
+            raise RuntimeError("out of memory") from error
 
     def _exists(self, name: str) -> bool:
         """Whether this version of SQLite has the function."""
@@ -151,11 +190,11 @@ class Functions:
             case None:
                 return os.urandom(size)
             case At(term=term, index=index):
-                seed = f"command {term} {index}"
+                place = f"command {term} {index}"
             case number:
-                seed = f"migration {number}"
+                place = f"migration {number}"
         self.draws += 1
-        return hashlib.shake_256(f"{seed} {self.draws}".encode()).digest(size)
+        return hashlib.shake_256((self.seed or b"") + f"{place} {self.draws}".encode()).digest(size)
 
 
 def _word(argument: Any) -> str:

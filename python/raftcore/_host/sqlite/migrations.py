@@ -10,6 +10,7 @@ from ..._errors import Rejected
 from ..state_machine import log_warning
 from . import errors, full_text, provenance, rules
 from .connection import GuardedConnection, Observer
+from .sql_text import COMMENT, QUOTED
 
 # The row of `raft_migrations` with this number says that the second rules are in force.
 _SWITCH_ROW = 0
@@ -21,17 +22,14 @@ _CURE = (
 
 _ADDED_BY_SUBCLASS = ("no such function", "no such collation", "no such module")
 
-_COMMENT = r"--[^\n]*|/\*.*?(?:\*/|\Z)"
-_SEMICOLON_OR_TEXT = re.compile(
-    rf"""; | '[^']*'? | "[^"]*"? | `[^`]*`? | \[[^\]]*\]? | {_COMMENT}""", re.VERBOSE | re.DOTALL
-)
+_SEMICOLON_OR_TEXT = re.compile(f";|{QUOTED}|{COMMENT}", re.DOTALL)
 # The comments after which goose and dbmate keep the statements that undo a script.
 _DOWN = re.compile(r"--\s*(\+goose\s*down\s*|migrate:down(\s.*)?)", re.IGNORECASE)
 
 
 def _statement(pattern: str) -> re.Pattern[str]:
     """A space in `pattern` stands for any white space, comments and byte order marks."""
-    gap = rf"(?:[\s\ufeff]|{_COMMENT})*+"
+    gap = rf"(?:[\s\ufeff]|{COMMENT})*+"
     return re.compile(f" (?:{pattern}) ;?".replace(" ", gap), re.IGNORECASE | re.DOTALL)
 
 

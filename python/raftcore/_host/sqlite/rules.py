@@ -2,13 +2,14 @@
 
 All releases must decide each command alike. So the first rules never change, and a migration
 switches a database to the second ones: they allow the date and random functions, and refuse to
-switch foreign keys off.
+switch foreign keys off. The host's format 3 adds refusals to both, from the entry that raises it.
 """
 
 import re
 import sqlite3
 
-from .functions import REPLACED
+from . import sql_text
+from .functions import DATE_FUNCTIONS, REPLACED
 
 SWITCH = "PRAGMA raftcore_rules = 2;"
 EXPORT = "to export a file, call `Group.snapshot`, and then `backup` on a second connection"
@@ -34,6 +35,15 @@ _READING_PRAGMAS = """table_info table_xinfo table_list index_list index_info fo
 _PRAGMAS = frozenset(f"{_READING_PRAGMAS} cache_size mmap_size foreign_keys".split())
 _ON = ("on", "1", "true", "yes")
 
+# What these report depends on a member's connection, or on the pages of its file.
+_LOCAL_TABLE_NAMES = """pragma_cache_size pragma_page_count pragma_data_version dbstat sqlite_stmt
+    sqlite_dbpage sqlite_memstat"""
+_LOCAL_TABLES = frozenset(_LOCAL_TABLE_NAMES.split())
+_LOCAL_PRAGMAS = ("data_version", "page_count")
+_LOCAL_SETTINGS = ("cache_size", "mmap_size")
+_ONLY_IN_READS = "can differ between members: use it in a read, and pass the value in the command"
+_ROLLBACK = f"{SHARED_TRANSACTION}: write ABORT instead of ROLLBACK"
+
 
 def refusal_of_pragma(name: str, value: str, *, needs_foreign_keys: bool) -> str | None:
     if name == "raftcore_rules":
@@ -52,6 +62,37 @@ def refusal_of_function(name: str, *, has_second_rules: bool) -> str | None:
             f"{name}() can differ between members: pass `at.time`, or have a migration run "
             f"`{SWITCH}` (for a group that exists, append that migration and call `upgrade`)"
         )
+    return None
+
+
+def refusal_of_table(action: int, first: str, second: str) -> str | None:
+    """Return why a write in format 3 must not read this table or use this module, or None."""
+    name = {sqlite3.SQLITE_READ: first, sqlite3.SQLITE_CREATE_VTABLE: second}.get(action)
+    return f"{name} {_ONLY_IN_READS}" if name in _LOCAL_TABLES else None
+
+
+def refusal_of_text(
+    sql: str, *, is_command: bool, is_migration: bool, has_second_rules: bool
+) -> str | None:
+    """Return why a write in format 3 must not prepare this statement, or None."""
+    lower = sql.lower()
+    if "rollback" not in lower and "pragma" not in lower and "alter" not in lower:
+        return None
+    tokens = sql_text.tokens(sql)
+    # A timer or a migration cannot be rejected, so for those a refusal would be worse than a risk.
+    if is_command and sql_text.has_rollback_clause(tokens):
+        return _ROLLBACK
+    # The authorizer cannot tell these from the pragmas that a full-text table runs.
+    name, has_value = sql_text.pragma(tokens) or ("", False)
+    if name in _LOCAL_PRAGMAS or (name in _LOCAL_SETTINGS and not has_value):
+        return f"PRAGMA {name} {_ONLY_IN_READS}"
+    for function in sql_text.functions_in_added_checks(tokens):
+        # A new group runs a program's old migrations, which nobody may edit. These functions are
+        # harmless there, because SQLite gives a CHECK neither 'now' nor the time zone.
+        if is_migration and function in DATE_FUNCTIONS:
+            continue
+        if refusal := refusal_of_function(function, has_second_rules=has_second_rules):
+            return refusal
     return None
 
 
