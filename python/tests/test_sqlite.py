@@ -25,7 +25,6 @@ from sqlite_support import (
 import raftcore as raft
 from raftcore.testing import SimulationFailure
 
-
 in_format_2 = pytest.mark.parametrize("group", [InFormat2], indirect=True)
 
 

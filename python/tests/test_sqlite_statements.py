@@ -5,7 +5,7 @@ import sqlite3
 import time
 
 import pytest
-from sqlite_support import exhaust_memory, copy_as_after_a_crash, query, started
+from sqlite_support import copy_as_after_a_crash, exhaust_memory, query, started
 from test_examples_in_kit import ROOT, definitions_of
 
 import raftcore as raft
