@@ -44,8 +44,7 @@ with Notes("data/notes.sqlite") as notes, raftcore.Host("data/log", id=1, member
         closing(sqlite3.connect("export.sqlite")) as export,
     ):
         db.backup(export)
-        export.execute("VACUUM INTO 'small.sqlite'")
-    import_file("small.sqlite", Notes, "small.backup", group=1)
+    import_file("export.sqlite", Notes, "small.backup", group=1)
     # ANCHOR_END: shrink
 
 raftcore.restore_backup("small.backup", "new/log", id=1, members=members)
