@@ -4,7 +4,7 @@ usage: host_upgrade.py FOLDER_OF_THE_RELEASED_PACKAGE
 
 After each write, the member that accepted it must have every earlier write exactly once. While the
 versions are mixed, each member leads once, and a member of each version catches up from a leader of
-the other version.
+the other version. At the end, all hosts go back to the release.
 """
 
 import sys
@@ -80,6 +80,14 @@ def upgrade(group: Group) -> None:
     group.restart(3, is_released=True)
     group.restart(3, is_released=False)
     group.write_under_each_leader()
+
+
+def go_back(group: Group) -> None:
+    """Only a database gets a format that the release cannot read. Each folder now has snapshots and
+    entries of the current version, from a time when no member ran the release."""
+    for id in IDS:
+        group.restart(id, is_released=True)
+    group.write_under_each_leader()
     for id in IDS:
         group.stop(id)
 
@@ -87,7 +95,8 @@ def upgrade(group: Group) -> None:
 def main() -> None:
     with Cluster() as cluster:
         upgrade(group := Group(cluster, str(Path(sys.argv[1]).resolve())))
-    print(f"{len(group.written)} writes during the upgrade, none lost or repeated")
+        go_back(group)
+    print(f"{len(group.written)} writes during the upgrade and back, none lost or repeated")
 
 
 if __name__ == "__main__":
