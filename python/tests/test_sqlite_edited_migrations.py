@@ -98,6 +98,17 @@ def test_a_rebuild_from_a_snapshot_refuses_an_edit(tmp_path):
     assert count(tmp_path, FIRST) == 2
 
 
+def test_a_member_takes_the_snapshot_of_one_with_other_line_ends(tmp_path):
+    with with_scripts(FIRST.replace("\n", "\r\n"))(tmp_path / "other") as machine:
+        machine.persisted()
+        machine.save_to(snapshot := io.BytesIO())
+    for _ in range(2):
+        with with_scripts(FIRST)(tmp_path / "db") as machine:
+            machine.persisted()
+            machine.restore_from(io.BytesIO(snapshot.getvalue()))
+            assert machine.version_in_force == 1
+
+
 def test_a_new_member_refuses_an_edit_when_it_gets_a_snapshot(tmp_path):
     with started(tmp_path, with_scripts(FIRST)) as group:
         group.propose(INSERT)

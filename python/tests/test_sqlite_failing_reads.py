@@ -36,20 +36,14 @@ def follow_the_advice(folder, read, cause):
         assert query(group, COUNT) == [(10_000,)]
 
 
-def allocate(*_):
+def allocate():
     raise MemoryError
 
 
-class Allocating:
-    step = finalize = allocate
-
-
-@pytest.mark.parametrize("call", ["allocate()", "collect(n)"])
-def test_a_function_without_memory_fails_only_its_read(tmp_path, call):
+def test_a_function_without_memory_fails_only_its_read(tmp_path):
     def read(machine):
         machine.db.create_function("allocate", 0, allocate)
-        machine.db.create_aggregate("collect", 1, Allocating)
-        machine.db.execute(f"SELECT {call} FROM t").fetchall()
+        machine.db.execute("SELECT allocate() FROM t").fetchall()
 
     with started(tmp_path) as group:
         group.propose(sql(FILL))

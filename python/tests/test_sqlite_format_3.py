@@ -124,6 +124,22 @@ def test_what_stops_a_member_in_format_2_is_rejected_in_format_3(machine, comman
     assert_rejected_in_format_3(machine, command)
 
 
+@pytest.mark.parametrize(
+    "command",
+    [
+        "Last.finalize = fail\n"
+        + sql("SELECT last(json_extract('{}', column1)) FROM (VALUES ('$'), ('no path'))"),
+        "class Count(list): step, finalize = list.append, list.__len__\n"
+        "db.create_aggregate('last', 1, Count)\n"
+        + sql(f"SELECT last(column1) FROM (VALUES ({INVALID}), ('next'))"),
+    ],
+)
+def test_a_bad_value_beside_an_aggregate_is_rejected_in_both_formats(machine, command):
+    with pytest.raises(raft.Rejected):
+        apply(machine, command)
+    assert_rejected_in_format_3(machine, command)
+
+
 def test_invalid_text_for_a_function_is_rejected_under_both_rules(machine):
     assert_rejected_in_format_3(machine, sql(f"SELECT same({INVALID})"), "not UTF-8")
 
@@ -132,6 +148,9 @@ def test_invalid_text_for_a_function_is_rejected_under_both_rules(machine):
     "command",
     [
         "fail()",
+        "raise ValueError('Binding port 80 has failed')",
+        "Last.step = fail; Last.finalize = lambda _: db.execute('SELECT 1').fetchone()[0]\n"
+        "db.execute('SELECT last(1)')",
         sql("SELECT unknown()"),
         sql("SELECT * FROM missing"),
         sql("nonsense"),
@@ -189,7 +208,7 @@ def test_a_check_from_before_the_raise_does_not_block_later_changes(machine):
     assert apply(machine, sql("ALTER TABLE t ADD new CHECK (new > 0)")) == []
 
 
-def test_a_later_migration_runs_what_is_harmless_and_refuses_a_check_that_can_differ(tmp_path):
+def test_the_trial_passes_what_is_harmless_and_refuses_a_check_that_can_differ(tmp_path):
     harmless = """PRAGMA foreign_keys = OFF; INSERT OR ROLLBACK INTO t VALUES (1);
         ALTER TABLE t ADD due CHECK (due IS date(due))"""
     with started(tmp_path, with_scripts("CREATE TABLE t (n)", harmless)) as group:
@@ -201,11 +220,21 @@ def test_a_later_migration_runs_what_is_harmless_and_refuses_a_check_that_can_di
         assert query(group, "SELECT n FROM t") == [(1,)]
 
 
-def test_a_timer_may_still_use_or_rollback(machine):
-    machine._raftcore_use_seed(SEED)
-    machine.on_deadline = lambda _: machine.db.execute("INSERT OR ROLLBACK INTO t (n) VALUES (1)")
-    machine._raftcore_on_deadline(raft.At(2, 0.0))
-    assert machine.db.execute("SELECT n FROM t").fetchall() == [(1,)]
+def test_format_3_stops_no_timer_and_no_migration(tmp_path):
+    statements = (
+        "PRAGMA foreign_keys = OFF",
+        "PRAGMA page_count",
+        "SELECT * FROM dbstat",
+        "INSERT OR ROLLBACK INTO t (n) VALUES (1)",
+    )
+    script = "; ".join((*statements, "ALTER TABLE t ADD c CHECK (c <= CURRENT_DATE)"))
+    with with_scripts("CREATE TABLE t (n)", script)(tmp_path / "db") as machine:
+        machine.persisted()
+        machine._raftcore_use_seed(SEED)
+        machine.on_deadline = lambda _: [machine.db.execute(it) for it in statements]
+        machine._raftcore_on_deadline(raft.At(2, 0.0))
+        machine._raftcore_on_version(2)
+        assert machine.db.execute("SELECT n FROM t").fetchall() == [(1,), (1,)]
 
 
 Tokens = with_scripts(

@@ -111,13 +111,17 @@ class GuardedConnection(CursorOwner):
     def _has_format_3(self) -> bool:
         return self._functions.seed is not None
 
+    @property
+    def _has_refusals_of_format_3(self) -> bool:
+        """They hold only where a refusal stops no member: not in a timer or a real migration."""
+        return self._has_format_3 and (self._is_command or self._functions.is_trial)
+
     def _on_statement(self) -> None:
         self._refusal = self._functions.failure = None
         self._functions.is_failure_of_program = self._functions.has_hidden_memory_error = False
 
     def _on_prepare(self, sql: str) -> None:
-        position = self._functions.position
-        if self._is_trusted or position is None or not self._has_format_3:
+        if self._is_trusted or not self._has_refusals_of_format_3:
             return
         self._on_statement()
         try:
@@ -126,10 +130,7 @@ class GuardedConnection(CursorOwner):
             errors.tag_fault_of_command(error)
             raise
         self._refusal = rules.refusal_of_text(
-            sql,
-            is_command=self._is_command,
-            is_migration=isinstance(position, int),
-            has_second_rules=self._has_second_rules,
+            sql, is_command=self._is_command, has_second_rules=self._has_second_rules
         )
         if self._refusal:
             raise errors.not_authorized(self._refusal)
@@ -199,11 +200,11 @@ class GuardedConnection(CursorOwner):
 
     def _why_failed(self, error: BaseException) -> str | None:
         """Why a function has failed, if the error says only that it has."""
-        failure = self._functions.failure
-        if str(error) == FAILED and (self._has_second_rules or self._has_format_3):
-            return failure or INVALID_TEXT
-        if str(error).startswith(CALLBACK_FAILED) and self._has_format_3 and not failure:
-            return INVALID_TEXT
+        functions = self._functions
+        if self._has_format_3 and self._is_command and str(error).startswith(CALLBACK_FAILED):
+            return functions.failure or (None if functions.has_callback_failed else INVALID_TEXT)
+        if self._has_second_rules and str(error) == FAILED:
+            return functions.failure or INVALID_TEXT
         return None
 
     def _rejection_reason(self, error: Exception) -> str | None:
@@ -316,6 +317,7 @@ class GuardedConnection(CursorOwner):
         self._has_changes, self._has_new_schema, self._is_command = True, False, is_command
         self._on_statement()
         self._functions.position, self._functions.draws = position, 0
+        self._functions.has_callback_failed = False
         try:
             yield
             if self._has_new_schema and not self._failure:
@@ -335,7 +337,7 @@ class GuardedConnection(CursorOwner):
             self._abandon()
             raise
         finally:
-            self._functions.position = None
+            self._functions.position, self._is_command = None, False
             self._run("PRAGMA query_only = ON")
             # Otherwise a member that restarts would choose other query plans than the rest.
             if self._has_new_statistics and self._has_second_rules:
@@ -388,7 +390,7 @@ class GuardedConnection(CursorOwner):
     def _why_refused(self, action: int, first: str, second: str, schema: str | None) -> str | None:
         position = self._functions.position
         if action == sqlite3.SQLITE_PRAGMA:
-            is_strict = self._has_second_rules or self._has_format_3
+            is_strict = self._has_second_rules or self._has_refusals_of_format_3
             needs_foreign_keys = is_strict and isinstance(position, At)
             return rules.refusal_of_pragma(first, second, needs_foreign_keys=needs_foreign_keys)
         if not self.in_transaction:
@@ -397,7 +399,7 @@ class GuardedConnection(CursorOwner):
         if action == sqlite3.SQLITE_FUNCTION and is_changing:
             return rules.refusal_of_function(second, has_second_rules=self._has_second_rules)
         refusal = rules.refusal_of_action(action, first, second, schema, is_changing=is_changing)
-        if is_changing and self._has_format_3:
+        if self._has_refusals_of_format_3:
             return refusal or rules.refusal_of_table(action, first, second)
         return refusal
 

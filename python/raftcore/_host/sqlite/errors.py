@@ -33,6 +33,9 @@ _TEXTS_SINCE_FORMAT_3 = (
     "the query contains a null character",
     "no such rowid",
     "cannot open value of type",
+)
+# A blob raises these as ValueError or IndexError.
+_BLOB_TEXTS = (
     "data longer than blob length",
     "offset out of blob range",
     "Blob index out of range",
@@ -111,9 +114,8 @@ def rejection_reason(error: Exception, *, has_format_3: bool) -> str | None:
 
 
 def _is_fault_of_command(error: BaseException) -> bool:
-    has_text = isinstance(error, sqlite3.Error | ValueError | IndexError)
-    has_known_text = has_text and str(error).startswith(_TEXTS_SINCE_FORMAT_3)
-    return has_known_text or hasattr(error, _TAG_SINCE_FORMAT_3)
+    texts = _TEXTS_SINCE_FORMAT_3 if isinstance(error, sqlite3.Error) else _BLOB_TEXTS
+    return str(error).startswith(texts) or hasattr(error, _TAG_SINCE_FORMAT_3)
 
 
 def unwrapped(error: BaseException) -> BaseException:

@@ -52,7 +52,9 @@ class Functions:
         self.failure: str | None = None
         # Whether that function is one of the application's.
         self.is_failure_of_program = False
-        # Whether it has run out of memory in a read, which SQLite was not told.
+        # Whether any function or aggregate of the application has raised in the running write.
+        self.has_callback_failed = False
+        # Whether a function has run out of memory in a read, which SQLite was not told.
         self.has_hidden_memory_error = False
         # Whether an upgrade is being tried, and which of the application's functions ended that.
         self.is_trial = False
@@ -88,44 +90,43 @@ class Functions:
             try:
                 return function(*arguments)
             except BaseException as error:
-                self._note_failure(error)
+                self.failure = f"{FAILED} {type(error).__name__}"
+                self.is_failure_of_program = self.has_callback_failed = True
+                # If a read passed this on, SQLite would roll back the uncommitted commands.
+                if isinstance(error, MemoryError) and self.position is None:
+                    self.has_hidden_memory_error = True
+                    raise RuntimeError("out of memory") from error
                 raise
 
         return call
 
-    def watched_aggregate(self, create: Callable[[], Any]) -> type:
-        """As `watched`, for the class of an aggregate or a window function."""
-        create = self.watched("", create, is_pure=True)
+    def watched_aggregate(self, create: Callable[[], Any]) -> Callable[[], Any]:
+        """Wrap the class of an aggregate or a window function, to set `has_callback_failed`."""
 
-        def forwarded(name: str) -> Callable[..., Any]:
-            def call(wrapper: Any, *arguments: Any) -> Any:
+        def watched(function: Callable[..., Any]) -> Callable[..., Any]:
+            def call(*arguments: Any) -> Any:
                 try:
-                    return getattr(wrapper.aggregate, name)(*arguments)
+                    return function(*arguments)
                 except BaseException as error:
-                    self._note_failure(error)
+                    # `sqlite3` leaves its failure to decode an argument pending for the next call.
+                    pending = error.__cause__ if isinstance(error, SystemError) else None
+                    self.has_callback_failed |= not isinstance(pending, UnicodeDecodeError)
                     raise
 
             return call
+
+        def forwarded(name: str) -> Callable[..., Any]:
+            return watched(lambda it, *arguments: getattr(it.aggregate, name)(*arguments))
 
         class Watched:
             step, inverse = forwarded("step"), forwarded("inverse")
             value, finalize = forwarded("value"), forwarded("finalize")
 
             def __init__(self) -> None:
-                self.aggregate = create()
+                self.aggregate = watched(create)()
 
-        return Watched
-
-    def _note_failure(self, error: BaseException) -> None:
-        # `sqlite3` leaves its failure to decode an aggregate's argument pending for the next call.
-        if isinstance(error, SystemError) and isinstance(error.__cause__, UnicodeDecodeError):
-            return
-        self.failure = f"{FAILED} {type(error).__name__}"
-        self.is_failure_of_program = True
-        # If a read passed this on, SQLite would roll back the uncommitted commands.
-        if isinstance(error, MemoryError) and self.position is None:
-            self.has_hidden_memory_error = True
-            raise RuntimeError("out of memory") from error
+        # A wrapper changes when that pending failure shows, and so would change old verdicts.
+        return lambda: Watched() if self.seed and self.position is not None else create()
 
     def _exists(self, name: str) -> bool:
         """Whether this version of SQLite has the function."""

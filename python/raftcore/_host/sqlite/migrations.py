@@ -47,25 +47,27 @@ _NEEDLESS = _statement(
 def load(db: GuardedConnection, scripts: Sequence[str], replacement: Path | str | None) -> int:
     """Take over the stored state, or that of another SQLite file: check the scripts, put the stored
     rules in force, and return the number of migrations that have run."""
-    record = provenance.check(db, scripts)
+    own = dict(enumerate(scripts, 1))
+    record = provenance.check(db, own)
     if replacement:
         db._replace_by(replacement)
-        record |= provenance.check(db, scripts)
     done = dict(db._query("SELECT number, script FROM raft_migrations"))
     db._use_rules(are_second=done.pop(_SWITCH_ROW, None) is not None)
-    for number, own in enumerate(scripts, 1):
-        if number not in done:
-            continue
-        record.add(provenance.of_script(number, own))
+    stored = {number: done[number].decode() for number in own if number in done}
+    changed = {it: own[it] for it in stored if stored[it].split() != own[it].split()}
+    if replacement:
+        # This member does not run the scripts of a snapshot, so their white space cannot matter.
+        record |= provenance.check(db, changed)
+    record |= {provenance.of_script(number, own[number]) for number in stored}
+    for number in changed:
         # A file without a record may have run another text. The program can go back to that.
-        if (stored := done[number].decode()).split() != own.split():
-            record.add(provenance.of_words(number, stored))
-            log_warning(
-                f"migration {number} was changed after it ran, so the members may diverge: "
-                'restart nothing, and call `verify`. If they differ, follow "States that differ" '
-                "in the guide (docs/src/host-repairs.md). Start every member, also a replaced or "
-                "restored one, with the script that the right state has run. Then append a script"
-            )
+        record.add(provenance.of_words(number, stored[number]))
+        log_warning(
+            f"migration {number} was changed after it ran, so the members may diverge: "
+            'restart nothing, and call `verify`. If they differ, follow "States that differ" '
+            "in the guide (docs/src/host-repairs.md). Start every member, also a replaced or "
+            "restored one, with the script that the right state has run. Then append a script"
+        )
     provenance.store(db, record)
     return len(done)
 

@@ -8,7 +8,7 @@ number in its upper bits, and below them the hash of a text that is accepted for
 
 import hashlib
 import sqlite3
-from collections.abc import Sequence
+from collections.abc import Mapping
 
 from ..state_machine import log_warning
 from .connection import GuardedConnection
@@ -16,21 +16,23 @@ from .connection import GuardedConnection
 _HASH_BITS = 40
 
 
-def check(db: GuardedConnection, scripts: Sequence[str]) -> set[int]:
+def check(db: GuardedConnection, scripts: Mapping[int, str]) -> set[int]:
     """Raise ValueError for an edited script, and warn of another SQLite. Return the scripts' part
     of the record, which a replacement of the file must keep."""
     accepted: dict[int, set[int]] = {}
     for id in _read(db):
         accepted.setdefault(id >> _HASH_BITS, set()).add(id)
     versions = accepted.pop(0, set())
-    for number, script in enumerate(scripts, 1):
+    for number, script in scripts.items():
         ids = accepted.get(number)
         if ids and of_script(number, script) not in ids and of_words(number, script) not in ids:
             raise ValueError(
                 f"migration {number} was changed after it ran in {db._path} or its snapshot, so "
                 "members could diverge: restore its exact text, with its white space, from version "
                 "control, and append a migration for the change. If only this member has run "
-                'another text, follow "Replace a lost disk" in the guide (docs/src/host-members.md)'
+                'another text, follow "Replace a lost disk" in the guide '
+                "(docs/src/host-members.md). Only if the group has no data to keep, delete that "
+                "file and the host's folder instead"
             )
     for version in versions - {_of_sqlite()}:
         log_warning(

@@ -66,20 +66,18 @@ def refusal_of_function(name: str, *, has_second_rules: bool) -> str | None:
 
 
 def refusal_of_table(action: int, first: str, second: str) -> str | None:
-    """Return why a write in format 3 must not read this table or use this module, or None."""
+    """Return why a command or a trial in format 3 must not use this table or module, or None."""
     name = {sqlite3.SQLITE_READ: first, sqlite3.SQLITE_CREATE_VTABLE: second}.get(action)
     return f"{name} {_ONLY_IN_READS}" if name in _LOCAL_TABLES else None
 
 
-def refusal_of_text(
-    sql: str, *, is_command: bool, is_migration: bool, has_second_rules: bool
-) -> str | None:
-    """Return why a write in format 3 must not prepare this statement, or None."""
+def refusal_of_text(sql: str, *, is_command: bool, has_second_rules: bool) -> str | None:
+    """Return why a command or a trial in format 3 must not prepare this statement, or None."""
     lower = sql.lower()
     if "rollback" not in lower and "pragma" not in lower and "alter" not in lower:
         return None
     tokens = sql_text.tokens(sql)
-    # A timer or a migration cannot be rejected, so for those a refusal would be worse than a risk.
+    # A migration has a transaction of its own.
     if is_command and sql_text.has_rollback_clause(tokens):
         return _ROLLBACK
     # The authorizer cannot tell these from the pragmas that a full-text table runs.
@@ -89,7 +87,7 @@ def refusal_of_text(
     for function in sql_text.functions_in_added_checks(tokens):
         # A new group runs a program's old migrations, which nobody may edit. These functions are
         # harmless there, because SQLite gives a CHECK neither 'now' nor the time zone.
-        if is_migration and function in DATE_FUNCTIONS:
+        if not is_command and function in DATE_FUNCTIONS:
             continue
         if refusal := refusal_of_function(function, has_second_rules=has_second_rules):
             return refusal
