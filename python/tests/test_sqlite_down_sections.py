@@ -1,4 +1,4 @@
-"""Tests scripts from goose and dbmate, whose second section undoes the first."""
+"""Tests scripts from goose, sql-migrate and dbmate, whose second section undoes the first."""
 
 import sqlite3
 
@@ -15,6 +15,7 @@ UP = "ALTER TABLE t ADD note;\n"
         "-- +goose Down",
         "    --+goose down \r",
         "-- +goose Down\n-- +goose StatementBegin",
+        "-- +migrate Down notransaction",
         "-- migrate:down",
         "--migrate:down transaction:false",
     ],

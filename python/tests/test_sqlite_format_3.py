@@ -21,6 +21,7 @@ from sqlite_support import (
 
 import raftcore as raft
 
+TOOL = [sys.executable, "-c", "from raftcore._tool import main; raise SystemExit(main())"]
 SEED = bytes(range(16))
 TABLES = """
     CREATE VIRTUAL TABLE words USING fts5(text);
@@ -210,14 +211,18 @@ def test_a_check_from_before_the_raise_does_not_block_later_changes(machine):
 
 def test_the_trial_passes_what_is_harmless_and_refuses_a_check_that_can_differ(tmp_path):
     harmless = """PRAGMA foreign_keys = OFF; INSERT OR ROLLBACK INTO t VALUES (1);
+        PRAGMA page_count; CREATE VIRTUAL TABLE pages USING dbstat;
         ALTER TABLE t ADD due CHECK (due IS date(due))"""
     with started(tmp_path, with_scripts("CREATE TABLE t (n)", harmless)) as group:
         assert group.upgrade() == 2
-    harmful = "ALTER TABLE t ADD c CHECK (random())"
+    harmful = "ALTER TABLE t ADD c CHECK (c <= CURRENT_DATE)"
+    advice = r"migration 3 .* current_date\(\) can differ.* run `raftcore upgrade`"
     with started(tmp_path, with_scripts("CREATE TABLE t (n)", harmless, harmful)) as group:
-        with pytest.raises(sqlite3.DatabaseError, match=r"migration 3 .* random\(\) can differ"):
+        with pytest.raises(sqlite3.DatabaseError, match=advice):
             group.upgrade()
-        assert query(group, "SELECT n FROM t") == [(1,)]
+        assert group.status().machine_version == 2
+        subprocess.run([*TOOL, "upgrade", "log", "--yes"], cwd=tmp_path, check=True)
+        assert query(group, "SELECT n, c FROM t") == [(1, None)]
 
 
 def test_format_3_stops_no_timer_and_no_migration(tmp_path):
@@ -285,12 +290,11 @@ def test_a_replay_a_snapshot_and_a_backup_keep_the_seed(tmp_path):
 
 def test_no_status_or_log_line_shows_the_seed(tmp_path, caplog):
     caplog.set_level(logging.DEBUG)
-    tool = [sys.executable, "-c", "from raftcore._tool import main; raise SystemExit(main())"]
     with started(tmp_path, Tokens) as group:
         group.propose(NEW_TOKEN)
         group.snapshot()
         seed, shown = seed_of(group), repr(group.status()) + caplog.text
-        shown += subprocess.check_output([*tool, "status", "log", "--json"], cwd=tmp_path).decode()
+        shown += subprocess.check_output([*TOOL, "status", "log", "--json"], cwd=tmp_path).decode()
     assert f"{tmp_path / 'db'} uses format 3" in shown
     for form in (seed.hex(), seed[::-1].hex(), int.from_bytes(seed, "little"), list(seed), seed):
         assert str(form) not in shown

@@ -112,16 +112,17 @@ class GuardedConnection(CursorOwner):
         return self._functions.seed is not None
 
     @property
-    def _has_refusals_of_format_3(self) -> bool:
-        """They hold only where a refusal stops no member: not in a timer or a real migration."""
-        return self._has_format_3 and (self._is_command or self._functions.is_trial)
+    def _is_command_in_format_3(self) -> bool:
+        """That format refuses no more in a timer or a migration: it would stop all members."""
+        return self._is_command and self._has_format_3
 
     def _on_statement(self) -> None:
         self._refusal = self._functions.failure = None
         self._functions.is_failure_of_program = self._functions.has_hidden_memory_error = False
 
     def _on_prepare(self, sql: str) -> None:
-        if self._is_trusted or not self._has_refusals_of_format_3:
+        is_checked = self._is_command or self._functions.is_trial
+        if self._is_trusted or not (is_checked and self._has_format_3):
             return
         self._on_statement()
         try:
@@ -129,9 +130,8 @@ class GuardedConnection(CursorOwner):
         except UnicodeEncodeError as error:
             errors.tag_fault_of_command(error)
             raise
-        self._refusal = rules.refusal_of_text(
-            sql, is_command=self._is_command, has_second_rules=self._has_second_rules
-        )
+        refusal_of = rules.refusal_of_command if self._is_command else rules.refusal_of_trial
+        self._refusal = refusal_of(sql, has_second_rules=self._has_second_rules)
         if self._refusal:
             raise errors.not_authorized(self._refusal)
 
@@ -201,7 +201,7 @@ class GuardedConnection(CursorOwner):
     def _why_failed(self, error: BaseException) -> str | None:
         """Why a function has failed, if the error says only that it has."""
         functions = self._functions
-        if self._has_format_3 and self._is_command and str(error).startswith(CALLBACK_FAILED):
+        if self._is_command_in_format_3 and str(error).startswith(CALLBACK_FAILED):
             return functions.failure or (None if functions.has_callback_failed else INVALID_TEXT)
         if self._has_second_rules and str(error) == FAILED:
             return functions.failure or INVALID_TEXT
@@ -390,7 +390,7 @@ class GuardedConnection(CursorOwner):
     def _why_refused(self, action: int, first: str, second: str, schema: str | None) -> str | None:
         position = self._functions.position
         if action == sqlite3.SQLITE_PRAGMA:
-            is_strict = self._has_second_rules or self._has_refusals_of_format_3
+            is_strict = self._has_second_rules or self._is_command_in_format_3
             needs_foreign_keys = is_strict and isinstance(position, At)
             return rules.refusal_of_pragma(first, second, needs_foreign_keys=needs_foreign_keys)
         if not self.in_transaction:
@@ -399,7 +399,7 @@ class GuardedConnection(CursorOwner):
         if action == sqlite3.SQLITE_FUNCTION and is_changing:
             return rules.refusal_of_function(second, has_second_rules=self._has_second_rules)
         refusal = rules.refusal_of_action(action, first, second, schema, is_changing=is_changing)
-        if self._has_refusals_of_format_3:
+        if self._is_command_in_format_3:
             return refusal or rules.refusal_of_table(action, first, second)
         return refusal
 

@@ -23,8 +23,8 @@ _CURE = (
 _ADDED_BY_SUBCLASS = ("no such function", "no such collation", "no such module")
 
 _SEMICOLON_OR_TEXT = re.compile(f";|{QUOTED}|{COMMENT}", re.DOTALL)
-# The comments after which goose and dbmate keep the statements that undo a script.
-_DOWN = re.compile(r"--\s*(\+goose\s*down\s*|migrate:down(\s.*)?)", re.IGNORECASE)
+# The comments after which goose, sql-migrate and dbmate keep the statements that undo a script.
+_DOWN = re.compile(r"--\s*(\+goose\s*down\s*|(\+migrate\s+|migrate:)down(\s.*)?)", re.IGNORECASE)
 
 
 def _statement(pattern: str) -> re.Pattern[str]:
@@ -162,7 +162,7 @@ def _check_has_no_down_section(number: int, script: str) -> None:
         if _DOWN.fullmatch(token[0]) and _without_comments(script[token.end() :]).strip():
             raise sqlite3.IntegrityError(
                 f"migration {number} would also run its section `{token[0].strip()}`, so the "
-                "upgrade was not proposed: delete that section on all members"
+                f"upgrade was not proposed: delete that section on all members. {rules.IF_FINAL}"
             )
 
 

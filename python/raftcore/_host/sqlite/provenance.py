@@ -29,10 +29,10 @@ def check(db: GuardedConnection, scripts: Mapping[int, str]) -> set[int]:
             raise ValueError(
                 f"migration {number} was changed after it ran in {db._path} or its snapshot, so "
                 "members could diverge: restore its exact text, with its white space, from version "
-                "control, and append a migration for the change. If only this member has run "
-                'another text, follow "Replace a lost disk" in the guide '
-                "(docs/src/host-members.md). Only if the group has no data to keep, delete that "
-                "file and the host's folder instead"
+                "control, and append a migration for the change. If the script is generated, take "
+                "the text that the previous build generates. If only this member has run another "
+                'text, follow "Replace a lost disk" in the guide (docs/src/host-members.md). Only '
+                "if the group has no data to keep, delete that file and the host's folder instead"
             )
     for version in versions - {_of_sqlite()}:
         log_warning(

@@ -20,6 +20,10 @@ NO_TRANSACTION = (
 NOT_MAIN = "temporary and attached databases are not replicated"
 OWN_TABLES = "the tables raft_mark and raft_migrations belong to raftcore"
 SHARED_TRANSACTION = "many commands share a transaction"
+IF_FINAL = (
+    "But if the script has run in another group of this program, keep it, and run `raftcore "
+    "upgrade`, which makes no trial"
+)
 
 NEEDS_OWN_TRANSACTION = re.compile(
     rb"\b(INITIALLY\s+DEFERRED|(CONFLICT\s+|OR\s+|RAISE\s*\(\s*)ROLLBACK)\b", re.IGNORECASE
@@ -42,6 +46,8 @@ _LOCAL_TABLES = frozenset(_LOCAL_TABLE_NAMES.split())
 _LOCAL_PRAGMAS = ("data_version", "page_count")
 _LOCAL_SETTINGS = ("cache_size", "mmap_size")
 _ONLY_IN_READS = "can differ between members: use it in a read, and pass the value in the command"
+_WORDS = ("rollback", "pragma", "alter")
+_ANY_WORD = re.compile(rf"\b({'|'.join(_WORDS)})\b", re.ASCII)
 _ROLLBACK = f"{SHARED_TRANSACTION}: write ABORT instead of ROLLBACK"
 
 
@@ -66,31 +72,37 @@ def refusal_of_function(name: str, *, has_second_rules: bool) -> str | None:
 
 
 def refusal_of_table(action: int, first: str, second: str) -> str | None:
-    """Return why a command or a trial in format 3 must not use this table or module, or None."""
+    """Return why a command in format 3 must not use this table or module, or None."""
     name = {sqlite3.SQLITE_READ: first, sqlite3.SQLITE_CREATE_VTABLE: second}.get(action)
     return f"{name} {_ONLY_IN_READS}" if name in _LOCAL_TABLES else None
 
 
-def refusal_of_text(sql: str, *, is_command: bool, has_second_rules: bool) -> str | None:
-    """Return why a command or a trial in format 3 must not prepare this statement, or None."""
+def refusal_of_command(sql: str, *, has_second_rules: bool) -> str | None:
+    """Return why a command in format 3 must not prepare this statement, or None."""
+    # Most statements have none of these words, and splitting them would take long.
     lower = sql.lower()
-    if "rollback" not in lower and "pragma" not in lower and "alter" not in lower:
+    if not any(word in lower for word in _WORDS) or not _ANY_WORD.search(lower):
         return None
     tokens = sql_text.tokens(sql)
-    # A migration has a transaction of its own.
-    if is_command and sql_text.has_rollback_clause(tokens):
+    if sql_text.has_rollback_clause(tokens):
         return _ROLLBACK
     # The authorizer cannot tell these from the pragmas that a full-text table runs.
     name, has_value = sql_text.pragma(tokens) or ("", False)
     if name in _LOCAL_PRAGMAS or (name in _LOCAL_SETTINGS and not has_value):
         return f"PRAGMA {name} {_ONLY_IN_READS}"
     for function in sql_text.functions_in_added_checks(tokens):
-        # A new group runs a program's old migrations, which nobody may edit. These functions are
-        # harmless there, because SQLite gives a CHECK neither 'now' nor the time zone.
-        if not is_command and function in DATE_FUNCTIONS:
-            continue
         if refusal := refusal_of_function(function, has_second_rules=has_second_rules):
             return refusal
+    return None
+
+
+def refusal_of_trial(sql: str, *, has_second_rules: bool) -> str | None:
+    """Return why the trial of a migration in format 3 refuses this statement, or None."""
+    for function in sql_text.functions_in_added_checks(sql_text.tokens(sql)):
+        # The date functions are harmless: SQLite gives a CHECK neither 'now' nor the time zone.
+        is_refused = refusal_of_function(function, has_second_rules=has_second_rules)
+        if is_refused and function not in DATE_FUNCTIONS:
+            return f"{function}() can differ between members: remove it from the CHECK. {IF_FINAL}"
     return None
 
 

@@ -310,6 +310,7 @@ impl Simulator {
             | Feature::Idle
             | Feature::Balance
             | Feature::DiskTails
+            | Feature::RaiseFormat
             | Feature::Service => {}
         }
     }
