@@ -134,10 +134,11 @@ impl Context {
     }
 
     pub(crate) fn new_random_seed(&mut self) -> io::Result<RandomSeed> {
-        match self.system_random {
-            Some(random) => random().map(RandomSeed),
-            None => Ok(RandomSeed(u128::from(self.random()) << 64 | u128::from(self.random()))),
-        }
+        let number = match self.system_random {
+            Some(random) => random()?,
+            None => u128::from(self.random()) << 64 | u128::from(self.random()),
+        };
+        Ok(RandomSeed::new(number))
     }
 
     pub(crate) fn warn(&mut self, group: GroupId, reason: impl Into<String>) {

@@ -59,7 +59,7 @@ impl Decision {
             Self::RaiseVersion(version, seed) => {
                 out.put_u8(RAISE_VERSION);
                 out.put_u32(version.0);
-                seed.iter().for_each(|seed| out.put_u128(seed.0));
+                seed.iter().for_each(|seed| seed.put(&mut out));
             }
             Self::Settle => out.put_u8(SETTLE),
             Self::RefuseRemoval { member, reason } => {
@@ -121,7 +121,7 @@ mod tests {
         let member = MemberId(7);
         for decision in [
             Decision::RaiseVersion(FormatVersion::TWO, None),
-            Decision::RaiseVersion(FormatVersion::THREE, Some(RandomSeed(9))),
+            Decision::RaiseVersion(FormatVersion::THREE, Some(RandomSeed::new(9))),
             Decision::Settle,
             Decision::RefuseRemoval { member, reason: "a reason".to_owned() },
             Decision::Replace(member),
@@ -137,13 +137,13 @@ mod tests {
     #[test]
     fn a_format_version_of_a_later_release_is_rejected() {
         let version = FormatVersion(FormatVersion::LATEST.0 + 1);
-        let later = Decision::RaiseVersion(version, Some(RandomSeed(9)));
+        let later = Decision::RaiseVersion(version, Some(RandomSeed::new(9)));
         assert_eq!(Decision::decode(&later.encode()), None);
     }
 
     #[test]
     fn the_text_of_a_decision_does_not_show_its_seed() {
         let text = |seed| format!("{:?}", Decision::RaiseVersion(FormatVersion::THREE, Some(seed)));
-        assert_eq!(text(RandomSeed(1)), text(RandomSeed(u128::MAX)));
+        assert_eq!(text(RandomSeed::new(1)), text(RandomSeed::new(u128::MAX)));
     }
 }

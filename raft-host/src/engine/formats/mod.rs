@@ -55,12 +55,20 @@ impl FormatVersion {
 /// A group's secret, from which its state machine derives random values that nobody else can
 /// compute. `Debug` does not show it.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) struct RandomSeed(pub(crate) u128);
+pub(crate) struct RandomSeed(pub(crate) [u8; 16]);
 
 impl RandomSeed {
+    pub(crate) const fn new(number: u128) -> Self {
+        Self(number.to_le_bytes())
+    }
+
     /// Reads the seed that data of this version has. The outer `None` means that it is missing.
     pub(crate) fn take(version: FormatVersion, from: &mut Take<'_>) -> Option<Option<Self>> {
-        Some(if version >= FormatVersion::THREE { Some(Self(from.u128()?)) } else { None })
+        Some(if version >= FormatVersion::THREE { Some(Self::new(from.u128()?)) } else { None })
+    }
+
+    pub(crate) fn put(self, out: &mut impl Put) {
+        out.put_u128(u128::from_le_bytes(self.0));
     }
 }
 

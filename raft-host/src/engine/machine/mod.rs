@@ -27,7 +27,8 @@ pub(crate) use save::{Save, Saved};
 pub(crate) struct Machine {
     program: Box<Program>,
     /// The format version and state machine version that were last passed to the state machine.
-    versions: Versions,
+    format: FormatVersion,
+    version: u32,
     /// The result of the state machine's `machine_version` method, once it has been called.
     pub(crate) supported: u32,
     /// The result of its `wanted_format_version` method, once that has been called.
@@ -167,7 +168,8 @@ impl Machine {
     pub(crate) fn new(program: Box<dyn StateMachine>) -> Self {
         Self {
             program: Box::new(Program::new(program)),
-            versions: Versions::FIRST,
+            format: Versions::FIRST.format,
+            version: Versions::FIRST.machine,
             supported: 1,
             wanted_format: FormatVersion::TWO,
             deadline: None,
@@ -192,13 +194,12 @@ impl Machine {
         version: FormatVersion,
         seed: Option<RandomSeed>,
     ) -> Result<(), Failure> {
-        if version > self.versions.format {
-            self.versions.format = version;
+        if version > self.format {
+            self.format = version;
             self.program.set_format_version(version.0);
-        }
-        if let Some(seed) = seed.filter(|_| self.versions.seed.is_none()) {
-            self.versions.seed = Some(seed);
-            self.program.set_random_seed(seed.0.to_le_bytes()).map_err(failed)?;
+            if let Some(seed) = seed {
+                self.program.set_random_seed(seed.0).map_err(failed)?;
+            }
         }
         Ok(())
     }
@@ -211,9 +212,9 @@ impl Machine {
     }
 
     fn raise_machine_version(&mut self, version: u32, will_restore: bool) -> Result<(), Failure> {
-        if version > self.versions.machine {
+        if version > self.version {
             self.check_supported(version)?;
-            self.versions.machine = version;
+            self.version = version;
             self.tell_machine_version(will_restore)?;
             self.deadline = self.program.next_deadline();
         }
@@ -221,7 +222,7 @@ impl Machine {
     }
 
     fn tell_machine_version(&mut self, will_restore: bool) -> Result<(), Failure> {
-        let version = self.versions.machine;
+        let version = self.version;
         let told = match will_restore {
             true => self.program.on_version_before_restore(version),
             false => self.program.on_version(version),
@@ -246,7 +247,7 @@ impl Machine {
                 self.program.restore(&mut *reader).map_err(Failure::NotRestored)?;
                 // Pass the version to the state machine again, because `restore` may have replaced
                 // the whole state machine object.
-                if self.versions.machine > 1 {
+                if self.version > 1 {
                     self.tell_machine_version(false)?;
                 }
                 self.durability.persist(&mut **self.program, &mark, Failure::NotRestored)?;

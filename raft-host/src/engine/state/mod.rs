@@ -59,7 +59,7 @@ impl State {
             self.requests.encode(out);
             out.put_u32(self.machine_version);
         }
-        self.seed.iter().for_each(|seed| out.put_u128(seed.0));
+        self.seed.iter().for_each(|seed| seed.put(out));
     }
 
     pub(crate) fn decode(from: &mut Take<'_>) -> Option<Self> {
@@ -92,7 +92,7 @@ mod tests {
     fn the_state_round_trips_and_corrupt_input_is_rejected() {
         for version in [FormatVersion::ONE, FormatVersion::TWO, FormatVersion::THREE] {
             let mut state = State { version, members: Members::founded(3), ..State::default() };
-            state.seed = (version == FormatVersion::THREE).then_some(RandomSeed(9));
+            state.seed = (version == FormatVersion::THREE).then_some(RandomSeed::new(9));
             state.members.register(MemberId(1), FolderId(5), Some("here".to_owned()));
             state.members.add(version, HostId(1), None);
             state.members.remove(version, HostId(2)).unwrap();
