@@ -43,6 +43,12 @@ db.create_function("same", 1, lambda it: it)
 db.create_aggregate("last", 1, Last)
 db.create_window_function("moving", 1, Last)
 """
+STALE_FAILURE = """
+Last.step = lambda _, value: value == 3 and fail()
+for _ in db.execute("SELECT last(column1) FROM (VALUES (1), (2), (3), (4)) GROUP BY column1"):
+    try: db.execute("SELECT date('now', 'localtime')")
+    except sqlite3.Error: pass
+"""
 INVALID = "CAST(x'ff' AS TEXT)"
 BLOB = "with db.blobopen('odd', 'data', 1) as blob: "
 
@@ -116,6 +122,8 @@ def test_what_format_2_accepts_is_rejected_in_format_3(machine, statement, reaso
         sql(f"SELECT moving({INVALID}) OVER ()"),
         sql("SELECT * FROM pragma_user_version"),
         "db.backup(None)",
+        "try: db.execute('INSERT INTO t (n) VALUES (-1)')\nexcept sqlite3.Error: db.rollback()",
+        "with db: raise raft.Rejected('no')",
     ],
 )
 def test_what_stops_a_member_in_format_2_is_rejected_in_format_3(machine, command):
@@ -149,6 +157,11 @@ def test_invalid_text_for_a_function_is_rejected_under_both_rules(machine):
     "command",
     [
         "fail()",
+        "try: db.execute('SELECT unknown()')\nexcept sqlite3.Error: db.rollback(); raise",
+        "try: fail()\nexcept ValueError: db.execute('ROLLBACK')",
+        "try: fail()\nfinally: db.close()",
+        "with db: fail()",
+        STALE_FAILURE,
         "raise ValueError('Binding port 80 has failed')",
         "Last.step = fail; Last.finalize = lambda _: db.execute('SELECT 1').fetchone()[0]\n"
         "db.execute('SELECT last(1)')",

@@ -202,7 +202,8 @@ class GuardedConnection(CursorOwner):
         """Why a function has failed, if the error says only that it has."""
         functions = self._functions
         if self._is_command_in_format_3 and str(error).startswith(CALLBACK_FAILED):
-            return functions.failure or (None if functions.has_callback_failed else INVALID_TEXT)
+            failure, functions.failure = functions.failure, None  # No later fetch must see it.
+            return failure or (None if functions.has_callback_failed else INVALID_TEXT)
         if self._has_second_rules and str(error) == FAILED:
             return functions.failure or INVALID_TEXT
         return None

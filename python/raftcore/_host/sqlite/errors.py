@@ -2,6 +2,7 @@
 
 import sqlite3
 
+from ..._errors import Rejected
 from .functions import CALLBACK_FAILED, INVALID_TEXT, LOCAL_TIME
 
 # With these codes, a command's values are at fault, on every member alike.
@@ -103,19 +104,32 @@ def tag_fault_of_command[Error: BaseException](error: Error) -> Error:
     return error
 
 
-def rejection_reason(error: Exception, *, has_format_3: bool) -> str | None:
+def rejection_reason(error: BaseException, *, has_format_3: bool) -> str | None:
     """Judge an exception that has left `apply`. None means that it stops the member."""
     has_text = isinstance(error, sqlite3.Error | OverflowError)
     if code(error) in _BAD_VALUE or (has_text and str(error).startswith(_RELEASED_TEXTS)):
         return str(error)
     original = unwrapped(error)
-    is_rejected = hasattr(original, _TAG) or (has_format_3 and _is_fault_of_command(original))
-    return str(original) if is_rejected else None
+    if has_format_3 and _is_fault_of_command(original) and not _hides_failure(original):
+        return str(original)
+    return str(original) if hasattr(original, _TAG) else None
 
 
 def _is_fault_of_command(error: BaseException) -> bool:
     texts = _TEXTS_SINCE_FORMAT_3 if isinstance(error, sqlite3.Error) else _BLOB_TEXTS
     return str(error).startswith(texts) or hasattr(error, _TAG_SINCE_FORMAT_3)
+
+
+def _hides_failure(error: BaseException) -> bool:
+    """Whether this was raised in handling an error that would stop the member, as by a refused
+    `rollback`. Other members may not have run that handler."""
+    earlier = error.__context__
+    # `with db` tries to roll back after its refused commit.
+    while earlier is not None and code(earlier) == sqlite3.SQLITE_AUTH:
+        earlier = earlier.__context__
+    if earlier is None or isinstance(earlier, Rejected):
+        return False
+    return rejection_reason(earlier, has_format_3=True) is None
 
 
 def unwrapped(error: BaseException) -> BaseException:
