@@ -124,6 +124,10 @@ def test_what_format_2_accepts_is_rejected_in_format_3(machine, statement, reaso
         "db.backup(None)",
         "try: db.execute('INSERT INTO t (n) VALUES (-1)')\nexcept sqlite3.Error: db.rollback()",
         "with db: raise raft.Rejected('no')",
+        "try: {}['key']\nexcept KeyError: db.executemany('INSERT INTO t (n) VALUES (?)', 5)",
+        "try:\n  try: db.execute('SELECT :name', [7])\n  except Exception as error:\n"
+        "    wrapper = LookupError(); wrapper.orig = error; raise wrapper\n"
+        "except LookupError as wrapper: raise wrapper.orig",
     ],
 )
 def test_what_stops_a_member_in_format_2_is_rejected_in_format_3(machine, command):
@@ -162,6 +166,10 @@ def test_invalid_text_for_a_function_is_rejected_under_both_rules(machine):
         "try: fail()\nfinally: db.close()",
         "with db: fail()",
         STALE_FAILURE,
+        STALE_FAILURE.replace("db.execute(\"SELECT date('now', 'localtime')\")", "db.commit()"),
+        "try: db.execute('SELECT unknown()')\nfinally:\n  try: db.rollback()\n  except: pass",
+        "rows = db.execute('SELECT * FROM t')\nwith db:\n  try: db.execute('DROP TABLE child')\n"
+        "  except sqlite3.Error: raise raft.Rejected('locked')",
         "raise ValueError('Binding port 80 has failed')",
         "Last.step = fail; Last.finalize = lambda _: db.execute('SELECT 1').fetchone()[0]\n"
         "db.execute('SELECT last(1)')",

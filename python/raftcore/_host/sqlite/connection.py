@@ -99,8 +99,7 @@ class GuardedConnection(CursorOwner):
     def close(self) -> None:
         # A program that has kept the connection may still close it after its host.
         if _is_in_callback() or self._functions.position is not None:
-            reason = "raftcore owns the connection: remove `close`"
-            raise errors.tag_fault_of_command(sqlite3.DatabaseError(reason))
+            raise errors.tag_fault_of_command(errors.not_authorized(rules.OWN_CONNECTION))
         self._close()
 
     def _close(self) -> None:
@@ -182,10 +181,11 @@ class GuardedConnection(CursorOwner):
         """Replace SQLite's text if it does not give the reason, or add the cure."""
         refusal, self._refusal = self._refusal, None
         if errors.is_bad_statement(error) and (refusal := self._why_failed(error) or refusal):
+            # The refusal may be of an earlier call, whose error the program has caught.
+            if errors.is_not_authorized(error) and self.in_transaction:
+                errors.tag_fault_of_command(error)
             error.args = (refusal,)
             errors.tag_refusal(error, refusal)
-            if self.in_transaction and not self._functions.is_failure_of_program:
-                errors.tag_fault_of_command(error)
         if isinstance(self._functions.position, At):
             damage.append_cure(error, self._path)
         if self._functions.position is not None:
@@ -200,19 +200,23 @@ class GuardedConnection(CursorOwner):
 
     def _why_failed(self, error: BaseException) -> str | None:
         """Why a function has failed, if the error says only that it has."""
-        functions = self._functions
-        if self._is_command_in_format_3 and str(error).startswith(CALLBACK_FAILED):
-            failure, functions.failure = functions.failure, None  # No later fetch must see it.
+        functions, text = self._functions, str(error)
+        if self._is_command_in_format_3 and text.startswith(CALLBACK_FAILED):
+            failure = functions.failure if text == FAILED else None
             return failure or (None if functions.has_callback_failed else INVALID_TEXT)
-        if self._has_second_rules and str(error) == FAILED:
+        if self._has_second_rules and text == FAILED:
             return functions.failure or INVALID_TEXT
         return None
 
     def _rejection_reason(self, error: Exception) -> str | None:
         """Judge an exception that has left `apply`. None means that it stops the member."""
         original = errors.unwrapped(error)
-        if self._refusal and self._has_format_3:  # No cursor of ours sees a refused `commit`.
-            self._explain(original)
+        if self._has_format_3 and errors.is_not_authorized(original):
+            self._explain(original)  # No cursor of ours sees a refused `commit`.
+        # A program that cleans up after an error means to pass that error on.
+        is_cleanup = str(original) in (rules.OWN_TRANSACTION, rules.OWN_CONNECTION)
+        if is_cleanup and errors.hides_failure(original):
+            return None
         reason = errors.rejection_reason(error, has_format_3=self._has_format_3)
         is_own_table = errors.refusal_of(original) == rules.OWN_TABLES
         return f"{reason}: {_NAME_A_TABLE}" if reason and is_own_table else reason

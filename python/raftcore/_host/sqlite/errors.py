@@ -110,9 +110,8 @@ def rejection_reason(error: BaseException, *, has_format_3: bool) -> str | None:
     if code(error) in _BAD_VALUE or (has_text and str(error).startswith(_RELEASED_TEXTS)):
         return str(error)
     original = unwrapped(error)
-    if has_format_3 and _is_fault_of_command(original) and not _hides_failure(original):
-        return str(original)
-    return str(original) if hasattr(original, _TAG) else None
+    is_rejected = hasattr(original, _TAG) or (has_format_3 and _is_fault_of_command(original))
+    return str(original) if is_rejected else None
 
 
 def _is_fault_of_command(error: BaseException) -> bool:
@@ -120,16 +119,15 @@ def _is_fault_of_command(error: BaseException) -> bool:
     return str(error).startswith(texts) or hasattr(error, _TAG_SINCE_FORMAT_3)
 
 
-def _hides_failure(error: BaseException) -> bool:
-    """Whether this was raised in handling an error that would stop the member, as by a refused
-    `rollback`. Other members may not have run that handler."""
-    earlier = error.__context__
+def hides_failure(refused: BaseException) -> bool:
+    """Whether a refused call has replaced an error that would stop the member in format 3."""
+    earlier = refused.__context__
     # `with db` tries to roll back after its refused commit.
-    while earlier is not None and code(earlier) == sqlite3.SQLITE_AUTH:
+    while earlier is not None and is_not_authorized(earlier):
         earlier = earlier.__context__
-    if earlier is None or isinstance(earlier, Rejected):
-        return False
-    return rejection_reason(earlier, has_format_3=True) is None
+    if isinstance(earlier, Rejected):
+        return earlier.__context__ is not None and may_differ_between_members(earlier.__context__)
+    return earlier is not None and rejection_reason(earlier, has_format_3=True) is None
 
 
 def unwrapped(error: BaseException) -> BaseException:
@@ -147,6 +145,12 @@ def not_authorized(refusal: str) -> sqlite3.DatabaseError:
     error = sqlite3.DatabaseError(refusal)
     error.sqlite_errorcode, error.sqlite_errorname = sqlite3.SQLITE_AUTH, "SQLITE_AUTH"
     return error
+
+
+def is_not_authorized(error: BaseException) -> bool:
+    """Whether the authorizer has caused this error. That of a function has no code of its own."""
+    is_function = str(error).startswith("not authorized to use function")
+    return isinstance(error, sqlite3.Error) and (code(error) == sqlite3.SQLITE_AUTH or is_function)
 
 
 def tag_refusal(error: BaseException, refusal: str) -> None:

@@ -19,6 +19,8 @@ NO_TRANSACTION = (
 )
 NOT_MAIN = "temporary and attached databases are not replicated"
 OWN_TABLES = "the tables raft_mark and raft_migrations belong to raftcore"
+OWN_TRANSACTION = "raftcore owns the transaction: remove BEGIN, commit, executescript, `with db`"
+OWN_CONNECTION = "raftcore owns the connection: remove `close`"
 SHARED_TRANSACTION = "many commands share a transaction"
 IF_FINAL = (
     "But if the script has run in another group of this program, keep it, and run `raftcore "
@@ -114,7 +116,7 @@ def refusal_of_action(
         case sqlite3.SQLITE_SAVEPOINT if is_changing and second != "raft_mark":
             return None
         case sqlite3.SQLITE_TRANSACTION | sqlite3.SQLITE_SAVEPOINT:
-            return "raftcore owns the transaction: remove BEGIN, commit, executescript, `with db`"
+            return OWN_TRANSACTION
         case sqlite3.SQLITE_ATTACH | sqlite3.SQLITE_INSERT if schema != "main":
             return NOT_MAIN
         case _ if "raft_mark" in (first, second) or "raft_migrations" in (first, second):
