@@ -121,6 +121,12 @@ def test_what_format_2_accepts_is_rejected_in_format_3(machine, statement, reaso
         sql(f"SELECT last(column1) FROM (VALUES ({INVALID}), ('next'))"),
         sql(f"SELECT moving({INVALID}) OVER ()"),
         sql("SELECT * FROM pragma_user_version"),
+        sql("CREATE VIEW v AS SELECT * FROM dbstat", "SELECT * FROM v"),
+        sql(
+            "CREATE VIEW v AS SELECT id AS rowid, total_changes() AS a FROM t",
+            "CREATE VIRTUAL TABLE f USING fts4(a, content=v)",
+            "INSERT INTO f (f) VALUES ('rebuild')",
+        ),
         "db.backup(None)",
         "try: db.execute('INSERT INTO t (n) VALUES (-1)')\nexcept sqlite3.Error: db.rollback()",
         "with db: raise raft.Rejected('no')",
