@@ -186,6 +186,7 @@ def test_invalid_text_for_a_function_is_rejected_under_both_rules(machine):
         "db.create_function('f', 0, fail); db.execute('SELECT f()')",
         "db.create_function('f', 0, db.commit); db.execute('SELECT f()')",
         "Last.step = fail; db.execute('SELECT last(1)')",
+        "del Last.finalize; db.execute('SELECT last(1)')",
         "Last.__init__ = fail; db.execute('SELECT last(1)')",
         "Last.value = fail; db.execute('SELECT moving(1) OVER ()')",
         "Last.step = fail\ntry: db.execute('SELECT last(1)')\nfinally: db.execute('SELECT 1')",

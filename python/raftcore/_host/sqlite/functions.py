@@ -6,6 +6,7 @@ import sqlite3
 from collections.abc import Callable
 from datetime import UTC, datetime
 from functools import partial
+from operator import methodcaller
 from typing import Any
 
 from ..native import At
@@ -102,31 +103,10 @@ class Functions:
 
     def watched_aggregate(self, create: Callable[[], Any]) -> Callable[[], Any]:
         """Wrap the class of an aggregate or a window function, to set `has_callback_failed`."""
-
-        def watched(function: Callable[..., Any]) -> Callable[..., Any]:
-            def call(*arguments: Any) -> Any:
-                try:
-                    return function(*arguments)
-                except BaseException as error:
-                    # `sqlite3` leaves its failure to decode an argument pending for the next call.
-                    pending = error.__cause__ if isinstance(error, SystemError) else None
-                    self.has_callback_failed |= not isinstance(pending, UnicodeDecodeError)
-                    raise
-
-            return call
-
-        def forwarded(name: str) -> Callable[..., Any]:
-            return watched(lambda it, *arguments: getattr(it.aggregate, name)(*arguments))
-
-        class Watched:
-            step, inverse = forwarded("step"), forwarded("inverse")
-            value, finalize = forwarded("value"), forwarded("finalize")
-
-            def __init__(self) -> None:
-                self.aggregate = watched(create)()
-
         # A wrapper changes when that pending failure shows, and so would change old verdicts.
-        return lambda: Watched() if self.seed and self.position is not None else create()
+        return lambda: (
+            _WatchedAggregate(self, create) if self.seed and self.position is not None else create()
+        )
 
     def _exists(self, name: str) -> bool:
         """Whether this version of SQLite has the function."""
@@ -196,6 +176,35 @@ class Functions:
                 place = f"migration {number}"
         self.draws += 1
         return hashlib.shake_256((self.seed or b"") + f"{place} {self.draws}".encode()).digest(size)
+
+
+class _WatchedAggregate:
+    """Forwards the calls of `sqlite3` to an application's aggregate, and notes its exceptions."""
+
+    def __init__(self, functions: Functions, create: Callable[[], Any]) -> None:
+        self._functions = functions
+        self._aggregate = self._call(create)
+
+    def step(self, *arguments: Any) -> Any:
+        return self._call(methodcaller("step", *arguments), self._aggregate)
+
+    def inverse(self, *arguments: Any) -> Any:
+        return self._call(methodcaller("inverse", *arguments), self._aggregate)
+
+    def value(self) -> Any:
+        return self._call(methodcaller("value"), self._aggregate)
+
+    def finalize(self) -> Any:
+        return self._call(methodcaller("finalize"), self._aggregate)
+
+    def _call(self, function: Callable[..., Any], *arguments: Any) -> Any:
+        try:
+            return function(*arguments)
+        except BaseException as error:
+            # `sqlite3` leaves its failure to decode an argument pending for the next call.
+            pending = error.__cause__ if isinstance(error, SystemError) else None
+            self._functions.has_callback_failed |= not isinstance(pending, UnicodeDecodeError)
+            raise
 
 
 def _word(argument: Any) -> str:
