@@ -49,6 +49,12 @@ for _ in db.execute("SELECT last(column1) FROM (VALUES (1), (2), (3), (4)) GROUP
     try: db.execute("SELECT date('now', 'localtime')")
     except sqlite3.Error: pass
 """
+FAILING_REBUILD = """
+db.create_function("f", 1, fail)
+db.execute("CREATE VIEW v AS SELECT id AS rowid, f(n) AS a FROM t")
+db.execute("CREATE VIRTUAL TABLE found USING fts4(a, content=v)")
+try: db.execute("INSERT INTO found (found) VALUES ('rebuild')")
+except sqlite3.Error: """
 INVALID = "CAST(x'ff' AS TEXT)"
 BLOB = "with db.blobopen('odd', 'data', 1) as blob: "
 
@@ -172,6 +178,8 @@ def test_invalid_text_for_a_function_is_rejected_under_both_rules(machine):
         "try: fail()\nfinally: db.close()",
         "with db: fail()",
         STALE_FAILURE,
+        FAILING_REBUILD + "db.rollback()",
+        FAILING_REBUILD + "\n    try: db.rollback()\n    except sqlite3.Error: pass\n    raise",
         STALE_FAILURE.replace("db.execute(\"SELECT date('now', 'localtime')\")", "db.commit()"),
         "try: db.execute('SELECT unknown()')\nfinally:\n  try: db.rollback()\n  except: pass",
         "rows = db.execute('SELECT * FROM t')\nwith db:\n  try: db.execute('DROP TABLE child')\n"

@@ -181,8 +181,10 @@ class GuardedConnection(CursorOwner):
         """Replace SQLite's text if it does not give the reason, or add the cure."""
         refusal, self._refusal = self._refusal, None
         if errors.is_bad_statement(error) and (refusal := self._why_failed(error) or refusal):
+            # A full-text table says only this, for a refused function and for a failed one.
+            is_hidden = str(error) == "SQL logic error" and not self._functions.has_callback_failed
             # The refusal may be of an earlier call, whose error the program has caught.
-            if errors.is_not_authorized(error) and self.in_transaction:
+            if (errors.is_not_authorized(error) or is_hidden) and self.in_transaction:
                 errors.tag_fault_of_command(error)
             error.args = (refusal,)
             errors.tag_refusal(error, refusal)

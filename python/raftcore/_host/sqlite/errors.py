@@ -43,8 +43,6 @@ _BLOB_TEXTS = (
     "Blob index out of range",
     "Blob slice assignment is wrong size",
 )
-# A refused function has no result code of its own, and a full-text table drops its text too.
-_NOT_AUTHORIZED_TEXTS = ("not authorized to use function", "SQL logic error")
 # A virtual table is created only when its statement runs. Other members may have the extension.
 _EXTENSION_TEXTS = (
     "no such module",
@@ -151,9 +149,9 @@ def not_authorized(refusal: str) -> sqlite3.DatabaseError:
 
 
 def is_not_authorized(error: BaseException) -> bool:
-    """Whether SQLite reports a refusal of the authorizer in this way."""
-    has_text = str(error).startswith(_NOT_AUTHORIZED_TEXTS)
-    return isinstance(error, sqlite3.Error) and (code(error) == sqlite3.SQLITE_AUTH or has_text)
+    """Whether the authorizer has caused this error. That of a function has no code of its own."""
+    is_function = str(error).startswith("not authorized to use function")
+    return isinstance(error, sqlite3.Error) and (code(error) == sqlite3.SQLITE_AUTH or is_function)
 
 
 def tag_refusal(error: BaseException, refusal: str) -> None:
