@@ -103,7 +103,7 @@ class Functions:
 
     def watched_aggregate(self, create: Callable[[], Any]) -> Callable[[], Any]:
         """Wrap the class of an aggregate or a window function, to set `has_callback_failed`."""
-        # A wrapper changes when that pending failure shows, and so would change old verdicts.
+        # A wrapper changes how `sqlite3` reports invalid UTF-8, and so would change old verdicts.
         return lambda: (
             _WatchedAggregate(self, create) if self.seed and self.position is not None else create()
         )
