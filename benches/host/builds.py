@@ -97,6 +97,16 @@ def build_rocksdb_store(prefix: Path) -> Path:
     return folder / "store"
 
 
+def build_rocksdb_shards(prefix: Path) -> Path:
+    """Builds large_shards.cpp with the state machine of that example, and returns the program."""
+    BUILT.mkdir(parents=True, exist_ok=True)
+    example, program = ROOT / "examples/host/store-rocksdb", BUILT / "large-shards"
+    options = ["-std=c++23", "-O2", "-Wall", "-Wextra", f"-I{example}", f"-I{prefix}/include"]
+    sources = [HERE / "large_shards.cpp", example / "store.cpp"]
+    call("c++", *options, "-o", program, *sources, f"-L{prefix}/lib", "-lraftcore", "-lrocksdb")
+    return program
+
+
 def build_example(tree: Path, example: str, name: str) -> None:
     """Builds an example of the source tree `tree`, and copies the executable to `name`. The copy is
     needed because all source trees share one cargo target folder."""

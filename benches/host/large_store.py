@@ -31,6 +31,13 @@ def value_of(write: int) -> str:
     return random.Random(write).randbytes(VALUE_BYTES).translate(WITHOUT_SPACES).decode("latin-1")
 
 
+def use_latin_1(member: Process) -> None:
+    """Lets the pipes of a member carry the values."""
+    for pipe in (member.stdin, member.stdout):
+        assert isinstance(pipe, io.TextIOWrapper)
+        pipe.reconfigure(encoding="latin-1")
+
+
 def address_of(id: int) -> str:
     return f"127.0.0.1:{7100 + id}"
 
@@ -54,9 +61,7 @@ class Store:
         # The caller's LD_LIBRARY_PATH could name another build, as it does for Go's tests.
         env = {"LD_LIBRARY_PATH": str(self.build.prefix / "lib")}
         member = self.cluster.start(id, *command, env=env)
-        for pipe in (member.stdin, member.stdout):
-            assert isinstance(pipe, io.TextIOWrapper)
-            pipe.reconfigure(encoding="latin-1")
+        use_latin_1(member)
         return member
 
     def start_tool(self, command: str, id: int, *arguments: object) -> Process:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs large_state.py with a small state, and tests that its checks can fail.
+"""Runs large_state.py and large_shards.py with a small state, and tests that their checks can fail.
 
 Run `make test PART=build` first.
 """
@@ -18,11 +18,13 @@ from builds import HERE  # first, because it extends the import path
 
 import large_page
 import large_phases
+import large_shards
 import large_state
 from built import INSTALLED
 from large_meters import Usage, usage_of
 from large_on_demand import OnDemandTrial
 from large_phases import DESCRIPTOR_BOUND, GB, MB, Phase, Result
+from large_shards import Step
 from large_store import FIRST, JOINER, Store, value_of
 from members import MemberError
 from processes import PATIENCE_SECONDS, Process
@@ -109,6 +111,24 @@ class Checks(InAFolder):
         page = large_page.page([result_with(Usage())], MB, circumstances | numbers)
         self.assertIn("at commit 0123456: a laptop", page)
         self.assertIn("| longest write, ms | 700 (join) |\n| longest plain sync, ms | 30 |", page)
+
+    def test_a_snapshot_for_a_restart_and_a_large_growth_miss_the_goals(self) -> None:
+        met = [Step("join", snapshots=16, growth={1: 0.5}), Step("restore", growth={5: 1.1})]
+        missed = [Step("restarts", snapshots=2), Step("restore", growth={6: 0.51})]
+        self.assertEqual(
+            large_shards.missed_goals(met + missed),
+            [
+                "the restarts needed 2 snapshots",
+                "in the restore, the folder of host 6 grew by 0.51 of the state",
+            ],
+        )
+
+    def test_the_page_of_many_groups_names_the_machine_and_the_growth(self) -> None:
+        origin = {"commit": "0123456789", "machine": "a laptop", "tools": ["rustc", "cc"]}
+        with mock.patch("record.output", return_value="7"):
+            page = large_shards.page([Step("join", growth={4: 0.25})], 5 * GB, origin, 60)
+        self.assertIn("at commit 0123456: a laptop", page)
+        self.assertIn("| growth of folder 4 | 0.25 |", page)
 
 
 class SmallRun(InAFolder):
