@@ -43,8 +43,10 @@ impl Running {
             Reply::Done(bytes) | Reply::Data(bytes) => parse_status(&bytes),
         };
         Ok(status.map(|mut status| {
+            let is_wanted = |id: &u64| wanted.is_empty() || wanted.binary_search(id).is_ok();
+            status.failed_openings.retain(|id, _| is_wanted(id));
             let groups = &mut status.groups;
-            groups.retain(|it| wanted.is_empty() || wanted.binary_search(&it.group).is_ok());
+            groups.retain(|it| is_wanted(&it.group));
             let unopened =
                 wanted.into_iter().filter(|id| find_group(groups, *id).is_none()).collect();
             Self { folder: arguments.folder(), timeout, status, unopened }

@@ -8,7 +8,7 @@ use raftcore_host::control::Call;
 use serde_json::{Value, json};
 
 use super::keep::leave_if_unlisted;
-use super::status::state;
+use super::status::{failed_openings, state};
 use crate::arguments::Arguments;
 use crate::failure::{Failure, Result};
 use crate::output::{Output, named};
@@ -43,24 +43,41 @@ fn check_host(running: &Running) -> Result<()> {
     reason.map_or(Ok(()), |reason| Err(Failure::failed(format!("stopped: {reason}"))))
 }
 
+/// The groups that the probes judge: all but those that have stopped because this host was removed.
+/// A host that has no other group serves nothing, and fails for those. A group that the program has
+/// opened again has not stopped: it waits to be added, and `ready --wait` must wait for that.
+fn probed(running: &Running) -> Vec<&Status> {
+    let has_moved = |group: &&Status| {
+        group.stopped.is_some() && running.status.left_groups.binary_search(&group.group).is_ok()
+    };
+    let (moved, others): (Vec<_>, Vec<_>) = running.groups().iter().partition(has_moved);
+    if others.is_empty() { moved } else { others }
+}
+
+/// The first of the probed groups that `fails`, and the names of all that do.
+fn failing(running: &Running, fails: fn(&Status) -> bool) -> Option<(&Status, String)> {
+    let mut groups = probed(running);
+    groups.retain(|group| fails(group));
+    let ids = Vec::from_iter(groups.iter().map(|it| it.group));
+    Some((groups.first()?, named("group", &ids)))
+}
+
 fn check_ready(running: &Running) -> Result<()> {
     check_host(running)?;
+    if let Some(text) = failed_openings(&running.status) {
+        return Err(Failure::failed(format!("not ready: the program has {text}")));
+    }
     running.ids()?;
-    let Some(first) = running.groups().iter().find(|group| !group.is_ready) else {
+    let Some((first, all)) = failing(running, |group| !group.is_ready) else {
         return check_joined(running);
     };
-    let all = named("group", &running.ids_where(|group| !group.is_ready));
     let reason = first.stopped.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
     Err(Failure::failed(format!("not ready: {all}: {}{reason}", state(first, &running.status))))
 }
 
 /// Fails while this host is to become a voter, because the quorum cannot count on it yet.
 fn check_joined(running: &Running) -> Result<()> {
-    let joining = running.ids_where(|group| !has_role(group));
-    if joining.is_empty() {
-        return Ok(());
-    }
-    let all = named("group", &joining);
+    let Some((_, all)) = failing(running, |group| !has_role(group)) else { return Ok(()) };
     Err(Failure::failed(format!("not ready: {all}: this host is joining, and does not vote yet")))
 }
 
@@ -72,10 +89,10 @@ fn has_role(group: &Status) -> bool {
 pub(crate) fn alive(arguments: &Arguments<'_>) -> Result<Output> {
     let checked = Target::running(arguments).and_then(|running| {
         check_host(&running)?;
-        let Some(reason) = running.groups().iter().find_map(|it| it.stopped.as_ref()) else {
+        let Some((first, all)) = failing(&running, |it| it.stopped.is_some()) else {
             return Ok(());
         };
-        let all = named("group", &running.ids_where(|group| group.stopped.is_some()));
+        let reason = first.stopped.as_deref().unwrap_or_default();
         Err(Failure::failed(format!("stopped: {all}: {reason}")))
     });
     let output = Output::new(json!({ "is_alive": checked.is_ok() }));

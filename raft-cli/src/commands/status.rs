@@ -86,7 +86,9 @@ fn of_running(running: &Running) -> Output {
     let header = ["group", "state", "leader", "term", "commit", "applied", "commands", "version"];
     let mut json = json!(status);
     json["is_running"] = true.into();
-    json.as_object_mut().and_then(|fields| fields.remove("unfounded_groups"));
+    for internal in ["unfounded_groups", "failed_openings"] {
+        json.as_object_mut().and_then(|fields| fields.remove(internal));
+    }
     let mut output = Output::new(json)
         .line(format!("Host {host} runs at {address}. Groups that are ready: {ready} of {count}."))
         .lines(preferred_leaders(&status.preferred_leaders))
@@ -127,7 +129,15 @@ fn host_remarks(status: &HostStatus) -> impl Iterator<Item = String> {
     // already shows that reason.
     let stopped = status.stopped.as_ref().filter(|_| status.groups.is_empty());
     let stopped = stopped.map(|reason| format!("The host has stopped: {}", for_tool(reason)));
-    [stopped, disk, unopened, certificate, authority].into_iter().flatten()
+    let failed = failed_openings(status).map(|text| format!("The program has {text}"));
+    [stopped, disk, unopened, failed, certificate, authority].into_iter().flatten()
+}
+
+/// Names the groups that have failed to open, with the reason of the first.
+pub(super) fn failed_openings(status: &HostStatus) -> Option<String> {
+    let reason = status.failed_openings.values().next()?;
+    let groups = Vec::from_iter(status.failed_openings.keys());
+    Some(format!("failed to open {}: {}", named("group", &groups), for_tool(reason)))
 }
 
 /// Returns one line for each connection that is down, and for each recent warning. The cause of a

@@ -14,6 +14,7 @@ mod leaving;
 mod meaning;
 mod members;
 mod on_demand;
+mod probes;
 mod repairs;
 mod sets;
 mod slow_states;

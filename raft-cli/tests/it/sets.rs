@@ -39,7 +39,7 @@ fn backup_of_all_groups_omits_a_group_that_removed_this_host() {
     let mut site = Site::started(2);
     site.join(2);
     site.until("members remove 1 2 -g 2 --yes");
-    site.until_it("alive 2", |ran| ran.code == 1);
+    site.until_it("alive 2 -g 2", |ran| ran.code == 1);
     for set in ["removed", "restarted"] {
         let made = site.until(&format!("backup 2 --to-folder {set} --local --json"));
         assert_eq!(made.each("group"), [1]);

@@ -18,6 +18,8 @@ struct Contents {
     /// The ids of the groups that are stored in the host's data folder. For a group that is
     /// currently open, this set may be out of date.
     stored: BTreeSet<u64>,
+    /// The groups whose last opening has failed, each with the reason.
+    failed_openings: BTreeMap<u64, String>,
     /// The host's own counters. The `groups` field of this value is empty.
     host: Metrics,
     contacts: Arc<Contacts>,
@@ -113,6 +115,20 @@ impl SharedStatus {
     #[cfg(unix)]
     pub(crate) fn stored(&self) -> BTreeSet<u64> {
         lock(&self.0).stored.clone()
+    }
+
+    /// Records why a group has failed to open. `None` ends the failure.
+    pub(crate) fn set_failed_opening(&self, group: u64, reason: Option<String>) {
+        let failed = &mut lock(&self.0).failed_openings;
+        _ = match reason {
+            Some(reason) => failed.insert(group, reason),
+            None => failed.remove(&group),
+        };
+    }
+
+    #[cfg(unix)] // Only the control socket asks.
+    pub(crate) fn failed_openings(&self) -> BTreeMap<u64, String> {
+        lock(&self.0).failed_openings.clone()
     }
 
     pub(super) fn set_host(&self, host: Metrics, contacts: Contacts) {

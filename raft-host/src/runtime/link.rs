@@ -260,6 +260,7 @@ impl Link {
         is_outdated: Arc<AtomicBool>,
         wish: Option<Arc<Wish>>,
     ) {
+        self.shared_status.set_failed_opening(group, None);
         if let Some(earlier) = lock(&self.handles).insert(group, is_outdated) {
             earlier.store(true, Ordering::Relaxed);
         }

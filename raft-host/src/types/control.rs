@@ -9,6 +9,7 @@
 //!
 //! Requests and replies are frames: a length of four bytes, a tag, and the fields.
 
+use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
 use std::time::Duration;
 
@@ -258,6 +259,10 @@ pub struct HostStatus {
     /// tool does not print it.
     #[serde(default)]
     pub unfounded_groups: Vec<u64>,
+    /// The groups whose last opening has failed, each with the reason. Hosts of 0.1.9 do not send
+    /// this, and the tool prints it only as text.
+    #[serde(default)]
+    pub failed_openings: BTreeMap<u64, String>,
     /// The option `preferred_leaders`.
     pub preferred_leaders: Vec<u64>,
 }

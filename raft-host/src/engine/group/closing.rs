@@ -8,7 +8,7 @@ use super::{Group, Phase};
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::records::GroupRecords;
-use crate::engine::ids::Caller;
+use crate::engine::ids::{Caller, GroupId};
 use crate::engine::jobs::Work;
 use crate::types::error::{Answer, Error};
 
@@ -75,13 +75,10 @@ impl Group {
         if context.out.has_jobs(self.id) {
             return;
         }
-        if std::mem::take(&mut closing.deletes) && context.disk.folder.group(self.id.0).is_ok() {
-            context.peers.local.groups.remove(&self.id);
-            context.disk.request_sync_for_promise();
-            if let Err(error) = GroupRecords::leave(&context.disk.folder, self.id) {
-                let error = Error::from(error);
-                closing.waiters.iter_mut().for_each(|(.., answer)| *answer = Err(error.clone()));
-            }
+        if std::mem::take(&mut closing.deletes)
+            && let Err(error) = delete(self.id, context)
+        {
+            closing.waiters.iter_mut().for_each(|(.., answer)| *answer = Err(error.clone()));
         }
         if !std::mem::replace(&mut ended.is_closed, true) {
             context.disk.request_sync();
@@ -115,4 +112,15 @@ impl Group {
             context.out.answer(caller, Err(Error::unknown(reason)));
         }
     }
+}
+
+/// Deletes what the folder stores of a group, which also ends a failure to open it.
+fn delete(id: GroupId, context: &mut Context) -> Result<(), Error> {
+    if context.disk.folder.group(id.0).is_ok() {
+        context.peers.local.groups.remove(&id);
+        context.disk.request_sync_for_promise();
+        GroupRecords::leave(&context.disk.folder, id)?;
+    }
+    context.out.shared_status.set_failed_opening(id.0, None);
+    Ok(())
 }

@@ -435,7 +435,12 @@ impl Group {
             Some(opener) if is_removed => context.out.answer(opener, Ok(Vec::new())),
             // The group has failed while it was being opened. Close it, so that the application can
             // retry opening it.
-            Some(opener) => return self.close((opener, Duration::MAX, Err(error)), false, context),
+            Some(opener) => {
+                if !matches!(failure, Failure::Closed) {
+                    context.out.shared_status.set_failed_opening(self.id.0, Some(reason));
+                }
+                return self.close((opener, Duration::MAX, Err(error)), false, context);
+            }
             None => {}
         }
         if !matches!(failure, Failure::Closed) {

@@ -16,6 +16,8 @@ pub(crate) fn status(link: &Link, wanted: &[u64]) -> HostStatus {
     let unopened_groups =
         stored.iter().copied().filter(|it| is_wanted(*it) && !is_open(it)).collect();
     let left_groups = groups.iter().map(|it| it.group).filter(|it| !stored.contains(it)).collect();
+    let mut failed_openings = link.shared_status.failed_openings();
+    failed_openings.retain(|group, _| is_wanted(*group));
     // Report connection errors only for hosts that are a member of some group. This hides the
     // errors of removed hosts, for example. If a group does not know its members yet, report the
     // errors of all hosts.
@@ -42,6 +44,7 @@ pub(crate) fn status(link: &Link, wanted: &[u64]) -> HostStatus {
         connection_errors: problems.connections(now).filter(|it| is_needed(it.host)).collect(),
         unopened_groups,
         left_groups,
+        failed_openings,
         unfounded_groups: groups.iter().filter(|it| it.awaits_order).map(|it| it.group).collect(),
         preferred_leaders: link.preferred_leaders.iter().copied().collect(),
         groups,
