@@ -1550,6 +1550,42 @@ raftcore_status raftcore_group_delete_async(raftcore_group *group,
                                             void *user_data,
                                             raftcore_error *error);
 
+/// Lists the groups that the data folder stores, whether or not they are open. A group that this
+/// host has deleted or left is missing until the host is added again. The call never blocks.
+///
+/// It writes the number of groups to count, and the lowest ids, at most capacity of them, to ids in
+/// ascending order. If count exceeds capacity, repeat the call with a larger array. ids may be NULL
+/// if capacity is 0.
+raftcore_status raftcore_host_stored_groups(const raftcore_host *host,
+                                            uint64_t *ids,
+                                            size_t capacity,
+                                            size_t *count,
+                                            raftcore_error *error);
+
+/// Permanently deletes this host's log and snapshot of a group that is not open, or has stopped.
+/// The call needs no handle, so it also deletes a group that fails to open. It succeeds if there is
+/// nothing to delete. If the host was a member and opens the group again, it waits to be added.
+///
+/// Delete a member only if the group is ready on other members, and never just because its opening
+/// has failed. An unmounted volume gives the same error on every host, and deleting on a majority
+/// loses commands.
+///
+/// Fails with RAFTCORE_ERR_MISUSE if the group runs, is being opened, or waits to be founded or
+/// added. timeout_ms and the other errors are as for raftcore_group_close.
+raftcore_status raftcore_host_delete_group(raftcore_host *host,
+                                           uint64_t id,
+                                           uint32_t timeout_ms,
+                                           raftcore_error *error);
+
+/// As raftcore_host_delete_group, but returns immediately and passes the result to callback. If
+/// this call fails, callback is not called.
+raftcore_status raftcore_host_delete_group_async(raftcore_host *host,
+                                                 uint64_t id,
+                                                 uint32_t timeout_ms,
+                                                 raftcore_answer_fn callback,
+                                                 void *user_data,
+                                                 raftcore_error *error);
+
 /* ------------------------------------------------------------------------------------------------
  * Status of a group.
  * --------------------------------------------------------------------------------------------- */

@@ -206,6 +206,33 @@ public:
         return result<std::vector<group>>(std::move(groups));
     }
 
+    /// Returns the sorted ids of the groups that the data folder stores, open or not.
+    result<std::vector<uint64_t>> stored_groups() const
+    {
+        std::vector<uint64_t> ids;
+        for (;;) {
+            const size_t capacity = ids.size();
+            size_t count = 0;
+            const result<> listed =
+                detail::act<raftcore_host_stored_groups>(raw(), ids.data(), capacity, &count);
+            if (!listed) return listed.error();
+            ids.resize(count);
+            if (count <= capacity) return ids;
+        }
+    }
+
+    /// Permanently deletes this host's data of a group that is not open, or has stopped. Delete a
+    /// member only if the group is ready on other members; see raftcore_host_delete_group.
+    result<> delete_group(uint64_t id, timeout time = {})
+    {
+        return detail::act<raftcore_host_delete_group>(raw(), id, detail::milliseconds(time));
+    }
+    std::future<result<>> delete_group_async(uint64_t id, timeout time = {})
+    {
+        return detail::later<raftcore_host_delete_group_async, void>(raw(), id,
+                                                                     detail::milliseconds(time));
+    }
+
     /// Transfers leadership to other members and closes the host; see raftcore_host_close. After
     /// success, no callback runs again. If called inside a callback, `close` fails and the host
     /// stays open. No other thread may use this object during the call, not even to close it. Calls

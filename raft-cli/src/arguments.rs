@@ -61,7 +61,7 @@ pub(crate) fn command() -> Command {
         .arg(global(flag("yes", "Confirm without a prompt").short('y')))
         .subcommand(found())
         .subcommands(probes())
-        .subcommands([members(), leader()])
+        .subcommands([members(), leader(), stored_groups()])
         .subcommands(maintenance())
         .subcommands([backup(), restore(), recover(), log(), certs()])
         .subcommand(
@@ -137,6 +137,12 @@ fn leader() -> Command {
         on_groups("hand-over", "Transfer the leadership away from this host", "10")
             .after_help("If set, preferred_leaders normally undoes a hand-over to another host."),
     ])
+}
+
+fn stored_groups() -> Command {
+    let delete = on_groups("delete", "Delete this host's data of groups that do not run", "60")
+        .mut_arg("group", |it| it.required(true).help("Group ids"));
+    family("groups", "Delete groups from a running or stopped host").subcommand(delete)
 }
 
 fn maintenance() -> [Command; 3] {

@@ -29,7 +29,9 @@ use std::ffi::OsString;
 use clap::ArgMatches;
 
 use arguments::Arguments;
-use commands::{backup, found, keep, log, maintenance, members, probes, recover, restore, status};
+use commands::{
+    backup, found, groups, keep, log, maintenance, members, probes, recover, restore, status,
+};
 use failure::{Code, Failure, Result};
 use output::Output;
 
@@ -76,6 +78,7 @@ fn dispatch(mut matches: &ArgMatches) -> Result<Output> {
         ["leader", "show"] => members::show_leader(arguments),
         ["leader", "transfer"] => members::transfer(arguments),
         ["leader", "hand-over"] => members::hand_over(arguments),
+        ["groups", "delete"] => groups::delete(arguments),
         ["snapshot"] => maintenance::snapshot(arguments),
         ["upgrade"] => maintenance::upgrade(arguments),
         ["verify"] => maintenance::verify(arguments),

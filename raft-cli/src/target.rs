@@ -31,10 +31,15 @@ impl Target {
     /// Finds the host of the data folder in `arguments`, whether it is running or stopped. Only for
     /// CLI commands that accept the option `--timeout`.
     pub(crate) fn find(arguments: &Arguments<'_>) -> Result<Self> {
-        match Self::find_within(arguments, arguments.timeout())? {
+        match Self::with_any_groups(arguments)? {
             Self::Running(running) => running.with_all_groups().map(Self::Running),
             stopped @ Self::Stopped(_) => Ok(stopped),
         }
+    }
+
+    /// As `find`, but a running host need not have opened all groups of `--group`.
+    pub(crate) fn with_any_groups(arguments: &Arguments<'_>) -> Result<Self> {
+        Self::find_within(arguments, arguments.timeout())
     }
 
     fn find_within(arguments: &Arguments<'_>, timeout: Duration) -> Result<Self> {
@@ -74,7 +79,7 @@ impl Target {
 
     /// As `running`, but the host need not have opened all groups of `--group`.
     pub(crate) fn running_with_any_groups(arguments: &Arguments<'_>) -> Result<Running> {
-        Self::find_within(arguments, arguments.timeout())?.into_running()
+        Self::with_any_groups(arguments)?.into_running()
     }
 
     fn into_running(self) -> Result<Running> {

@@ -51,6 +51,11 @@ pub(crate) fn advises_founding(message: &str) -> bool {
     message.starts_with("not founded: ")
 }
 
+/// Whether the host has refused a request because its release lacks it.
+pub(crate) fn is_unknown_request(message: &str) -> bool {
+    message.contains("the host does not know this request: ")
+}
+
 /// Replaces the calls that the library recommends by the tool's commands.
 pub(crate) fn for_tool(message: &str) -> String {
     if !may_name_call(message) {

@@ -84,6 +84,30 @@ func (h *Host) Groups(groups ...NewGroup) (opened []*Group, err error) {
 	return opened, nil
 }
 
+// StoredGroups returns the sorted ids of the groups that the data folder stores, whether or not
+// they are open. A group that this host has deleted or left is missing until it is added again.
+func (h *Host) StoredGroups() ([]uint64, error) {
+	ids, err := h.host.StoredGroups()
+	return ids, translate(err)
+}
+
+// DeleteGroup is like [Group.Delete], for a group that is not open or has stopped. So it also
+// deletes a group that fails to open. It returns [ErrMisuse] if the group runs, is being opened, or
+// waits to be founded or added. It succeeds if there is nothing to delete.
+//
+// Delete a member only if the group is ready on other members, and never just because its opening
+// has failed. An unmounted volume gives the same error on every host, and deleting on a majority
+// loses commands.
+func (h *Host) DeleteGroup(ctx context.Context, id uint64) error {
+	_, err := wait(ctx, h.host, func() *Pending[struct{}] { return h.DeleteGroupAsync(ctx, id) })
+	return err
+}
+
+// DeleteGroupAsync is [Host.DeleteGroup] without waiting.
+func (h *Host) DeleteGroupAsync(ctx context.Context, id uint64) *Pending[struct{}] {
+	return withoutData(h.host.DeleteGroup(ctx, id))
+}
+
 // Propose replicates a command, and returns the result of this member's state machine. The command
 // is then durable on a quorum.
 func (g *Group) Propose(ctx context.Context, command []byte) ([]byte, error) {

@@ -459,6 +459,15 @@ class Host:
                 machine._group = groups[id]
         return groups
 
+    def stored_groups(self) -> list[int]:
+        """Return the sorted ids of the groups that the data folder stores, open or not."""
+        return self._get().stored_groups()
+
+    async def delete_group(self, id: int, *, timeout: float | None = None) -> None:
+        """Permanently delete this host's data of a group that is not open, or has stopped: see
+        `raftcore.Host.delete_group`. The deletion completes even if the task is cancelled."""
+        await _in_thread(lambda _: self._get().delete_group(id, timeout=timeout))
+
     def metrics(self) -> str:
         """Return counters and the state of all groups, in the text format of Prometheus."""
         return self._get().metrics()

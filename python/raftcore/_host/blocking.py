@@ -221,6 +221,25 @@ class Host:
             self._openings.abandon(opening, machines, error)
             raise
 
+    def stored_groups(self) -> list[int]:
+        """Return the sorted ids of the groups that the data folder stores, open or not.
+
+        A group that this host has deleted or left is missing until the host is added again.
+        """
+        return self._get().stored_groups()
+
+    def delete_group(self, id: int, *, timeout: float | None = None) -> None:
+        """Permanently delete this host's data of a group that is not open, or has stopped.
+
+        It also deletes a group that fails to open, and succeeds if there is nothing to delete.
+        Raises UsageError if the group runs, is being opened, or waits to be founded or added.
+
+        Delete a member only if the group is ready on other members, and never just because its
+        opening has failed. An unmounted volume gives the same error on every host, and deleting on
+        a majority loses commands.
+        """
+        self._get().delete_group(id, timeout)
+
     def metrics(self) -> str:
         """Return counters and the state of all groups, in the text format of Prometheus."""
         return self._get().metrics()

@@ -139,6 +139,23 @@ impl _Host {
         _Opening::new(Arc::clone(self.get()?), &self.turn, &wanted)
     }
 
+    fn stored_groups(&self, py: Python<'_>) -> PyResult<Vec<u64>> {
+        let host = self.get()?;
+        Ok(py.detach(|| host.stored_groups()))
+    }
+
+    fn delete_group(
+        &self,
+        id: &Bound<'_, PyAny>,
+        timeout: Option<&Bound<'_, PyAny>>,
+    ) -> PyResult<()> {
+        let (py, host) = (id.py(), Arc::clone(self.get()?));
+        let id = arguments::number("id", id)?;
+        let timeout = timeout.map(|it| arguments::seconds("timeout", it)).transpose()?;
+        let deleted = wait_for(py, move || binding::delete_group(&host, id, timeout))?;
+        deleted.map_err(|error| raise(py, &error, None))
+    }
+
     fn metrics(&self, py: Python<'_>) -> PyResult<String> {
         let host = self.get()?;
         Ok(py.detach(|| host.metrics().to_string()))

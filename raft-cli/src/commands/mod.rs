@@ -3,6 +3,7 @@
 mod advice;
 pub(crate) mod backup;
 pub(crate) mod found;
+pub(crate) mod groups;
 pub(crate) mod keep;
 pub(crate) mod log;
 pub(crate) mod maintenance;

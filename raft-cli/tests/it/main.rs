@@ -7,6 +7,7 @@ mod certificates;
 mod channel;
 mod crashes;
 mod founding;
+mod groups;
 mod growth;
 mod interruptions;
 mod keep;

@@ -11,9 +11,15 @@ use raftcore_host::{ApplyError, At, Error, Event, Host, StateMachine};
 use crate::support::{Site, wait_for};
 
 /// Appends each command to a text. Its database is one file with the mark and the text.
-struct Durable {
+pub(crate) struct Durable {
     path: PathBuf,
     text: Vec<u8>,
+}
+
+impl Durable {
+    pub(crate) fn at(path: PathBuf) -> Box<Self> {
+        Box::new(Self { path, text: Vec::new() })
+    }
 }
 
 impl StateMachine for Durable {
@@ -59,7 +65,7 @@ fn try_start(site: &mut Site, host: u64) -> Result<(), Error> {
     }));
     let opened = Host::open(site.folder.join(host.to_string()), &options)?;
     let path = site.folder.join(format!("{host}.db"));
-    let group = opened.group(1, Box::new(Durable { path, text: Vec::new() }))?;
+    let group = opened.group(1, Durable::at(path))?;
     site.hosts.insert(host, (opened, vec![group]));
     Ok(())
 }
@@ -161,7 +167,7 @@ fn a_recovery_that_chose_a_host_without_its_database_is_repeated_from_the_other(
     rename(&site, &format!("{other}.db"), "kept.db");
     try_start(&mut site, other).unwrap();
     fs::remove_file(site.folder.join(format!("{chosen}.db"))).unwrap();
-    assert!(try_start(&mut site, chosen).unwrap_err().reason.contains("counts as lost"));
+    assert!(try_start(&mut site, chosen).unwrap_err().reason.contains("A lost database"));
 
     site.stop(other);
     rename(&site, &other.to_string(), "old");
@@ -183,7 +189,7 @@ fn without_any_database_the_host_with_a_whole_snapshot_is_the_survivor() {
     for host in [1, 2] {
         fs::remove_file(site.folder.join(format!("{host}.db"))).unwrap();
     }
-    assert!(try_start(&mut site, 1).unwrap_err().reason.contains("counts as lost"));
+    assert!(try_start(&mut site, 1).unwrap_err().reason.contains("A lost database"));
     try_start(&mut site, 2).unwrap();
     site.stop(2);
     site.expect(0, "recover continue 2 --yes");

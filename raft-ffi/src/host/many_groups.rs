@@ -7,8 +7,9 @@
 
 use std::ffi::c_void;
 use std::ptr;
+use std::time::Duration;
 
-use ::raftcore_host::NewGroup;
+use ::raftcore_host::{NewGroup, binding};
 
 use crate::abi::error::raftcore_error;
 use crate::abi::failure::Failure;
@@ -173,6 +174,86 @@ pub unsafe extern "C" fn raftcore_group_delete_async(
         group.delete_with(callback_without_data(callback, user_data)?);
         Ok(())
     })
+}
+
+/// Lists the groups that the data folder stores, whether or not they are open. A group that this
+/// host has deleted or left is missing until the host is added again. The call never blocks.
+///
+/// It writes the number of groups to count, and the lowest ids, at most capacity of them, to ids in
+/// ascending order. If count exceeds capacity, repeat the call with a larger array. ids may be NULL
+/// if capacity is 0.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_host_stored_groups(
+    host: *const raftcore_host,
+    ids: *mut u64,
+    capacity: usize,
+    count: *mut usize,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller guarantees that the pointers are valid or NULL.
+        let (host, count) = unsafe { (lifecycle::of(host)?, Out::required(count, "count")?) };
+        if ids.is_null() && capacity > 0 {
+            return Err(Failure::null("ids"));
+        }
+        let stored = host.host.stored_groups();
+        for (place, id) in stored.iter().take(capacity).enumerate() {
+            // SAFETY: the caller promises room for `capacity` ids.
+            unsafe { Out::optional(ids.add(place)) }.write(*id);
+        }
+        count.write(stored.len());
+        Ok(())
+    })
+}
+
+/// Permanently deletes this host's log and snapshot of a group that is not open, or has stopped.
+/// The call needs no handle, so it also deletes a group that fails to open. It succeeds if there is
+/// nothing to delete. If the host was a member and opens the group again, it waits to be added.
+///
+/// Delete a member only if the group is ready on other members, and never just because its opening
+/// has failed. An unmounted volume gives the same error on every host, and deleting on a majority
+/// loses commands.
+///
+/// Fails with RAFTCORE_ERR_MISUSE if the group runs, is being opened, or waits to be founded or
+/// added. timeout_ms and the other errors are as for raftcore_group_close.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_host_delete_group(
+    host: *mut raftcore_host,
+    id: u64,
+    timeout_ms: u32,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller guarantees that `host` is valid or NULL.
+        let host = unsafe { lifecycle::of(host) }?;
+        check_not_in_callback()?;
+        Ok(binding::delete_group(&host.host, id, timeout(timeout_ms))?)
+    })
+}
+
+/// As raftcore_host_delete_group, but returns immediately and passes the result to callback. If
+/// this call fails, callback is not called.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn raftcore_host_delete_group_async(
+    host: *mut raftcore_host,
+    id: u64,
+    timeout_ms: u32,
+    callback: raftcore_answer_fn,
+    user_data: *mut c_void,
+    error: *mut raftcore_error,
+) -> raftcore_status {
+    guard!(error, {
+        // SAFETY: the caller guarantees that `host` is valid or NULL.
+        let host = unsafe { lifecycle::of(host) }?;
+        let callback = callback_without_data(callback, user_data)?;
+        binding::delete_group_with(&host.host, id, timeout(timeout_ms), callback);
+        Ok(())
+    })
+}
+
+/// Zero selects the host's default timeout.
+fn timeout(milliseconds: u32) -> Option<Duration> {
+    (milliseconds > 0).then(|| Duration::from_millis(milliseconds.into()))
 }
 
 /// Takes ownership of a new group's state machine, and reads its members.

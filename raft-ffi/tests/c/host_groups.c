@@ -93,6 +93,11 @@ static void a_closed_group_keeps_its_state_and_a_deleted_one_does_not(raftcore_h
     READ(groups[0], "a\n");
     CHECK(lists[1].restores == 0 && lists[1].commands == 0);
     CHECK_STATUS(raftcore_group_barrier(groups[1], 50, NULL, &error), RAFTCORE_ERR_NOT_ACCEPTED);
+    /* A short array gets the lowest ids, and nothing is written behind it. */
+    uint64_t ids[2] = {0, 0};
+    size_t count = 0;
+    OK(raftcore_host_stored_groups(host, ids, 1, &count, &error));
+    CHECK(count >= 2 && ids[0] > 0 && ids[1] == 0);
     for (int i = 0; i < 3; i++) raftcore_group_destroy(groups[i]);
 }
 

@@ -106,6 +106,12 @@ static void null_is_refused_by_the_calls_of_a_service(raftcore_host *host, raftc
     IS_NULL(raftcore_group_delete(NULL, 0, &error));
     IS_NULL(raftcore_group_delete_async(NULL, 0, ignore, NULL, &error));
     IS_NULL(raftcore_group_delete_async(group, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_host_delete_group(NULL, 1, 0, &error));
+    IS_NULL(raftcore_host_delete_group_async(NULL, 1, 0, ignore, NULL, &error));
+    IS_NULL(raftcore_host_delete_group_async(host, 1, 0, NULL, NULL, &error));
+    IS_NULL(raftcore_host_stored_groups(NULL, NULL, 0, &(size_t){0}, &error));
+    IS_NULL(raftcore_host_stored_groups(host, NULL, 1, &(size_t){0}, &error));
+    IS_NULL(raftcore_host_stored_groups(host, NULL, 0, NULL, &error));
     IS_NULL(raftcore_group_propose_once(NULL, "id", 2, "", 0, 0, NULL, &error));
     IS_NULL(raftcore_group_propose_once(group, NULL, 2, "", 0, 0, NULL, &error));
     IS_NULL(raftcore_group_propose_once(group, "id", 2, NULL, 1, 0, NULL, &error));

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::api::group::Group;
 use crate::api::opening::NewGroup;
+pub use crate::api::stored::{delete_group, delete_group_with};
 pub use crate::engine::is_digest_abandoned;
 use crate::engine::{Ask, Reader};
 use crate::runtime::calls::Callback;

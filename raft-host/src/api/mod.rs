@@ -13,5 +13,6 @@ pub(crate) mod opening;
 mod own_member;
 mod reads;
 pub(crate) mod session;
+mod stored;
 #[cfg(unix)]
 mod tool;

@@ -79,6 +79,7 @@ fn withdraw(group: &Group) {
 }
 
 fn unknown_call() -> Error {
+    // raft-cli/src/wording.rs matches the beginning of this message.
     Error::misuse(
         "the host does not know this request: use the tool from the same release as the host",
     )
@@ -93,6 +94,9 @@ fn has_ended(socket: &Socket) -> bool {
 fn start(call: &Call, group: &Group, socket: &Arc<Socket>, done: Callback) {
     match call {
         Call::Found => group.start(Ask::Found, Box::new(|it| nothing(done)(it.map(drop)))),
+        Call::DeleteGroup => {
+            group.start(Ask::DeleteGroup, Box::new(|it| nothing(done)(it.map(drop))));
+        }
         Call::AddMember(host, address) => group.add_member_with(*host, address, number(done)),
         Call::AddLearner(host, address) => group.add_learner_with(*host, address, number(done)),
         Call::WaitUntilAt(host, address) => {

@@ -126,6 +126,8 @@ pub enum Ask {
     CloseGroup {
         deletes: bool,
     },
+    /// Delete a group unless it runs or waits: see `Host::delete_group`.
+    DeleteGroup,
     /// Transfer leadership away from this host in all groups. The call completes when the transfers
     /// are done.
     CloseHost,

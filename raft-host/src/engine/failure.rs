@@ -136,10 +136,9 @@ impl fmt::Display for Failure {
                  data: follow \"Replace a lost disk\" in the guide (docs/src/host-members.md)"
             ),
             Self::StateLost => f.write_str(
-                "the state machine's database is empty or too old, and the folder has no copy of \
-                 the state, because it was used with `snapshots_on_demand`. Check the database's \
-                 path and volume. If the database is lost, this host counts as lost: follow \
-                 \"Replace a lost disk\" in host-members.md, or without a quorum host-on-demand.md",
+                "the state machine's database is empty or too old, and with `snapshots_on_demand` \
+                 the folder has no copy. Check the database's path and volume. If it is lost, \
+                 follow \"A lost database\" in the guide (docs/src/host-on-demand.md)",
             ),
             Self::WrongHost { owner, opener } => write!(
                 f,

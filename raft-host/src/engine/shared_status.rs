@@ -112,7 +112,6 @@ impl SharedStatus {
     }
 
     /// The ids of the groups that are stored in the data folder, whether or not they are open.
-    #[cfg(unix)]
     pub(crate) fn stored(&self) -> BTreeSet<u64> {
         lock(&self.0).stored.clone()
     }

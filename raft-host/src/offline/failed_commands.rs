@@ -1,6 +1,6 @@
-//! Inspects and repairs the data folder of a stopped host: which host owns the folder, and which
-//! commands have failed or are skipped. The `raftcore` CLI uses this module; applications use the
-//! methods of [`Group`](crate::Group).
+//! Inspects and repairs the data folder of a stopped host: which host owns the folder, which
+//! groups it keeps, and which commands have failed or are skipped. The `raftcore` CLI uses this
+//! module; applications use the methods of [`Host`](crate::Host) and [`Group`](crate::Group).
 
 use std::path::Path;
 
@@ -11,7 +11,7 @@ use crate::engine::failure::Failure;
 pub use crate::engine::failure::{CURE_FOR_UNDECODABLE, cure_for_command};
 use crate::engine::replay_file::{CRASHES_TO_BLAME, Span, Suspect, read_suspects};
 use crate::engine::{
-    Failed, GroupRecords, HOST_GROUP, HostRecords, Repairs, Unfinished, VerdictRecord,
+    Failed, GroupId, GroupRecords, HOST_GROUP, HostRecords, Repairs, Unfinished, VerdictRecord,
 };
 use crate::types::error::Error;
 
@@ -44,6 +44,15 @@ pub fn member(folder: &Folder, group: u64) -> Result<Option<u64>, Error> {
     Ok(GroupRecords::read(&folder.group(group)?)?
         .member_identity
         .map(|member_identity| member_identity.member.0))
+}
+
+/// Does what [`Host::delete_group`](crate::Host::delete_group) does, to a group that `folder`
+/// stores. The next sync of `folder` makes that durable.
+///
+/// # Errors
+/// Fails if the log cannot be read or written.
+pub fn delete_group(folder: &Folder, group: u64) -> Result<(), Error> {
+    Ok(GroupRecords::leave(folder, GroupId(group))?)
 }
 
 /// A command that the state machine failed to apply, which stopped the member.

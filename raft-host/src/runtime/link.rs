@@ -281,6 +281,10 @@ impl Link {
         if self.process == this_process() { self.shared_status.index(group) } else { 0 }
     }
 
+    pub(crate) fn stored_groups(&self) -> BTreeSet<u64> {
+        if self.process == this_process() { self.shared_status.stored() } else { BTreeSet::new() }
+    }
+
     /// The host's metrics. They are empty in a forked process, where a thread of the parent may
     /// have left the lock held.
     pub(crate) fn metrics(&self) -> Metrics {

@@ -120,8 +120,8 @@ impl Contact {
     }
 }
 
-/// A request from the CLI to a running host. Each variant except `Status` and `Found` calls the
-/// `Group` method of the same name.
+/// A request from the CLI to a running host. Each variant without a comment calls the `Group`
+/// method of the same name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the methods of `Group` document these variants")]
 pub enum Call {
@@ -131,6 +131,8 @@ pub enum Call {
     Status,
     /// Orders the founding of all groups that wait on the host. Its only group is 0.
     Found,
+    /// Does what `Host::delete_group` does.
+    DeleteGroup,
     AddMember(u64, String),
     AddLearner(u64, String),
     WaitUntilAt(u64, String),
@@ -183,6 +185,7 @@ impl Request {
             Call::SkipCommand(index) => (13, *index, 0, ""),
             Call::Backup { is_local } => (14, u64::from(*is_local), 0, ""),
             Call::Found => (15, 0, 0, ""),
+            Call::DeleteGroup => (16, 0, 0, ""),
         };
         let mut body = Vec::new();
         let timeout = u64::try_from(self.timeout.as_millis()).unwrap_or(u64::MAX);
@@ -220,6 +223,7 @@ impl Request {
             13 => Call::SkipCommand(first),
             14 => Call::Backup { is_local: first != 0 },
             15 => Call::Found,
+            16 => Call::DeleteGroup,
             _ => return None,
         };
         let limit = if matches!(call, Call::Backup { .. }) { 1 } else { MAX_GROUPS };

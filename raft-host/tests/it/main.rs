@@ -15,6 +15,7 @@ mod connections;
 mod copies;
 mod corrections;
 mod damaged_snapshots;
+mod deleting;
 mod disks;
 mod durable;
 mod engines;

@@ -28,7 +28,6 @@ RUST_NAMES = {
     "Host.group": "open",
     "Host.groups": "open_many",
     "Group.close": "close_group",
-    "Group.delete": "delete_group",
     "Group.id": "status",
     "Group.session": "open_session",
     "Options.timeout": "timeout_ms",
@@ -45,7 +44,7 @@ RUST_NAMES = {
 }
 """Maps a name in the Rust API to the name in the test scripts and in C, where the two differ."""
 
-C_NAMES = {"raftcore_group_close": "close_group", "raftcore_group_delete": "delete_group"}
+C_NAMES = {"raftcore_group_close": "close_group"}
 """Maps C functions to their names in test scripts. A script name is normally the C name without its
 prefix, such as `raftcore_group_`. For these functions, that name would be ambiguous."""
 

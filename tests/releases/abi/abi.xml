@@ -1,4 +1,7 @@
 <abi-corpus version='2.1' architecture='elf-amd-x86_64' soname='libraftcore.so.0'>
+  <elf-needed>
+    <dependency name='libc.so.6'/>
+  </elf-needed>
   <elf-function-symbols>
     <elf-symbol name='raftcore_binding_cancel' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_binding_report_failed_task' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -88,6 +91,8 @@
     <elf-symbol name='raftcore_hard_state_encode' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_host_address' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_host_close' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='raftcore_host_delete_group' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='raftcore_host_delete_group_async' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_host_destroy' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_host_inspect_survivor' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_host_metric_values' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -96,6 +101,7 @@
     <elf-symbol name='raftcore_host_recover_lost_quorum' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_host_recover_survivor' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_host_restore_backup' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
+    <elf-symbol name='raftcore_host_stored_groups' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_ids_destroy' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_input_read' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
     <elf-symbol name='raftcore_last_error' type='func-type' binding='global-binding' visibility='default-visibility' is-defined='yes'/>
@@ -3047,6 +3053,30 @@
     </function-decl>
     <function-decl name='raftcore_group_delete_async' mangled-name='raftcore_group_delete_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_group_delete_async'>
       <parameter type-id='type-id-318'/>
+      <parameter type-id='type-id-14'/>
+      <parameter type-id='type-id-132'/>
+      <parameter type-id='type-id-21'/>
+      <parameter type-id='type-id-314'/>
+      <return type-id='type-id-13'/>
+    </function-decl>
+    <function-decl name='raftcore_host_stored_groups' mangled-name='raftcore_host_stored_groups' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_stored_groups'>
+      <parameter type-id='type-id-262'/>
+      <parameter type-id='type-id-373'/>
+      <parameter type-id='type-id-12'/>
+      <parameter type-id='type-id-358'/>
+      <parameter type-id='type-id-314'/>
+      <return type-id='type-id-13'/>
+    </function-decl>
+    <function-decl name='raftcore_host_delete_group' mangled-name='raftcore_host_delete_group' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_delete_group'>
+      <parameter type-id='type-id-323'/>
+      <parameter type-id='type-id-9'/>
+      <parameter type-id='type-id-14'/>
+      <parameter type-id='type-id-314'/>
+      <return type-id='type-id-13'/>
+    </function-decl>
+    <function-decl name='raftcore_host_delete_group_async' mangled-name='raftcore_host_delete_group_async' visibility='default' binding='global' size-in-bits='64' elf-symbol-id='raftcore_host_delete_group_async'>
+      <parameter type-id='type-id-323'/>
+      <parameter type-id='type-id-9'/>
       <parameter type-id='type-id-14'/>
       <parameter type-id='type-id-132'/>
       <parameter type-id='type-id-21'/>

@@ -62,6 +62,15 @@ class Tool(ClusterTest):
         self.tool(advice)
         self.group.write(3)
 
+    def test_advice_for_deleting_a_group_brings_the_host_back(self) -> None:
+        delete = "groups delete data-3 --group 1 --yes"
+        self.assertIn("stop the host, and repeat it", self.tool(delete, code=1))
+        self.group.stop(3)
+        self.assertIn("Deleted group 1.", self.tool(delete))
+        self.group.start(3, is_released=True)
+        self.tool(f"members add data-1 3 {list(self.group.addresses)[2]} --group 1 --wait")
+        self.group.write(3)
+
 
 if __name__ == "__main__":
     Tool.released = str(Path(sys.argv[1]).resolve())

@@ -107,6 +107,10 @@ impl Group {
         }
     }
 
+    pub(crate) const fn has_ended(&self) -> bool {
+        matches!(self.phase, Phase::Ended(_))
+    }
+
     /// Calls the given closure if the group is running. If the closure returns an error, the group
     /// stops on this host.
     pub(crate) fn with_running(

@@ -71,12 +71,8 @@ impl Engine {
         };
         match what {
             Ask::Open { machine, members } => self.open_group(call, machine, members.map(|it| *it)),
-            Ask::CloseGroup { deletes } => {
-                self.finish_background_sync(env);
-                self.check_running()?;
-                self.cancel_transfers(call.group, env);
-                self.close_group(call, deletes)
-            }
+            Ask::CloseGroup { deletes } => self.close_group(call, deletes, env),
+            Ask::DeleteGroup => self.delete_group(call, env),
             Ask::CloseHost => {
                 // Let the commands that wait for the sync complete first.
                 self.finish_background_sync(env);
@@ -322,7 +318,26 @@ impl Engine {
         Ok(())
     }
 
-    fn close_group(&mut self, call: Call, deletes: bool) -> Result<(), Error> {
+    fn delete_group(&mut self, call: Call, env: &mut dyn Environment) -> Result<(), Error> {
+        if self.groups.get(call.group).is_some_and(|group| !group.has_ended()) {
+            return Err(Error::misuse(format!(
+                "group {} runs or waits on this host: first remove the host from the group, or \
+                 close the group or the host",
+                call.group
+            )));
+        }
+        self.close_group(call, true, env)
+    }
+
+    fn close_group(
+        &mut self,
+        call: Call,
+        deletes: bool,
+        env: &mut dyn Environment,
+    ) -> Result<(), Error> {
+        self.finish_background_sync(env);
+        self.check_running()?;
+        self.cancel_transfers(call.group, env);
         check_group_id(call.group)?;
         if self.groups.get(call.group).is_none() {
             self.groups.insert(call.group, Group::closed(call.group));

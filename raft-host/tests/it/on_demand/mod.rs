@@ -247,7 +247,7 @@ fn a_lost_or_old_database_stops_its_member_until_the_disk_is_replaced() {
         engines.stop(3);
         engines.options.snapshots_on_demand = has_option;
         let error = open(&mut engines, 3, Probe::boxed(&database)).unwrap_err();
-        let words = ["snapshots_on_demand", "\"Replace a lost disk\" in host-members.md"];
+        let words = ["snapshots_on_demand", "\"A lost database\" in the guide"];
         assert!(words.iter().all(|it| error.reason.contains(it)), "{error}");
         assert_eq!(database.apply.passed() + database.restore.passed(), 0);
     }

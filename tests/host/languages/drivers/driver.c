@@ -424,7 +424,8 @@ static raftcore_status run_call(struct slot *slot, raftcore_group *group, const 
     if (IS(call, "wait_until_safe_to_stop"))
         return CALL(raftcore_group_wait_until_safe_to_stop, group, ms);
     if (IS(call, "close_group")) return CALL(raftcore_group_close, group, ms);
-    if (IS(call, "delete_group")) return CALL(raftcore_group_delete, group, ms);
+    if (IS(call, "delete")) return CALL(raftcore_group_delete, group, ms);
+    if (IS(call, "delete_group")) return CALL(raftcore_host_delete_group, slot->host, first, ms);
     if (IS(call, "failed_command"))
         return GET(raftcore_group_failed_command, &buffer, on_answer, group, ms);
     if (IS(call, "skip_command")) return CALL(raftcore_group_skip_command, group, first, ms);
@@ -533,6 +534,15 @@ static raftcore_status restore_backup(char **words)
     return status;
 }
 
+static raftcore_status stored_groups(const raftcore_host *host)
+{
+    uint64_t ids[8];
+    size_t count = 0;
+    const raftcore_status status = raftcore_host_stored_groups(host, ids, 8, &count, &error);
+    for (size_t i = 0; i < count && i < 8; i++) show("%s%lld", i ? "," : "", (long long)ids[i]);
+    return status;
+}
+
 static raftcore_status run(struct slot *slot, const char *call, uint32_t ms, char **words)
 {
     raftcore_group *group = slot->groups[slot->used];
@@ -544,6 +554,7 @@ static raftcore_status run(struct slot *slot, const char *call, uint32_t ms, cha
     if (IS(call, "close")) return raftcore_host_close(slot->host, &error);
     if (IS(call, "address")) return raftcore_host_address(slot->host, &buffer, &error);
     if (IS(call, "metrics")) return raftcore_host_metrics(slot->host, &buffer, &error);
+    if (IS(call, "stored_groups")) return stored_groups(slot->host);
     if (IS(call, "status") || IS(call, "member")) return look(group, words[0]);
     if (IS(call, "recover_lost_quorum")) return recover(words);
     if (IS(call, "inspect_survivor")) return inspect_survivor(words[0], words[1]);

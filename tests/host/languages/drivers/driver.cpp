@@ -220,6 +220,12 @@ struct slot {
         if (call == "close") return host->close().value();
         if (call == "address") return show_text(host->address().value().text());
         if (call == "metrics") return show_text(host->metrics().value().text());
+        if (call == "stored_groups") {
+            std::string ids;
+            for (const uint64_t id : host->stored_groups().value())
+                ids += (ids.empty() ? "" : ",") + std::to_string(id);
+            return show_text(ids);
+        }
         if (call == "status") return show_status(group->state().value().operator->());
         if (call == "propose") return show_text(CALL(group->propose, given[0], time));
         if (call == "read") return show_text(CALL(group->read, "", time));
@@ -244,7 +250,8 @@ struct slot {
         if (call == "wait_until_safe_to_stop") return CALL(group->wait_until_safe_to_stop, time);
         if (call == "status_json") return show_text(group->state_json().value().text());
         if (call == "close_group") return CALL(group->close, time);
-        if (call == "delete_group") return CALL(group->delete_data, time);
+        if (call == "delete") return CALL(group->delete_data, time);
+        if (call == "delete_group") return CALL(host->delete_group, at(0), time);
         if (call == "remove_member") return CALL(group->remove_member, at(0), time);
         if (call == "wait_until_voter") return CALL(group->wait_until_voter, at(0), time);
         if (call == "replace_member")

@@ -192,8 +192,12 @@ class Slot:
                 result = self.group.index()
             case "status_json":
                 result = self.group.status().to_json()
-            case "close_group" | "delete_group":
+            case "close_group" | "delete":
                 await done(getattr(self.group, call.removesuffix("_group"))(timeout=timeout))
+            case "delete_group":
+                await done(self.host.delete_group(int(words[0]), timeout=timeout))
+            case "stored_groups":
+                result = ",".join(map(str, self.host.stored_groups()))
             case "address":
                 result = self.host.address
             case "close" | "metrics":

@@ -286,6 +286,7 @@ impl Slot {
         let text = |data: Vec<u8>| String::from_utf8_lossy(&data).into_owned();
         let none = |()| String::new();
         let at = |place: usize| number(words[place]);
+        let host = &self.host;
         match (call, &self.session) {
             ("close", _) => self.host.try_close().map(none),
             ("address", _) => Ok(self.host.address().to_owned()),
@@ -310,7 +311,11 @@ impl Slot {
                 Ok(String::new())
             }
             ("close_group", _) => call!(group.close / close_async()).map(none),
-            ("delete_group", _) => call!(group.delete / delete_async()).map(none),
+            ("delete", _) => call!(group.delete / delete_async()).map(none),
+            ("delete_group", _) => call!(host.delete_group / delete_group_async(at(0))).map(none),
+            ("stored_groups", _) => {
+                Ok(Vec::from_iter(host.stored_groups().into_iter().map(decimal)).join(","))
+            }
             ("propose_once", _) => {
                 call!(group.propose_once / propose_once_async(words[0], words[1])).map(text)
             }

@@ -76,6 +76,40 @@ func (h *Host) Open(groups []NewGroup) ([]*Group, error) {
 	return opened, nil
 }
 
+// StoredGroups returns the sorted ids of the groups that the data folder stores.
+func (h *Host) StoredGroups() ([]uint64, error) {
+	var ids []uint64
+	for {
+		var count C.size_t
+		err := h.call(func(e *C.raftcore_error) C.int32_t {
+			first := (*C.uint64_t)(unsafe.SliceData(ids))
+			return C.raftcore_host_stored_groups(h.pointer, first, C.size_t(len(ids)), &count, e)
+		})
+		if err != nil {
+			return nil, err
+		}
+		if int(count) <= len(ids) {
+			return ids[:count], nil
+		}
+		ids = make([]uint64, count)
+	}
+}
+
+// DeleteGroup deletes this host's data of a group that is not open, or has stopped.
+func (h *Host) DeleteGroup(ctx context.Context, id uint64) *Call {
+	// Look the handle up first, because the group may be open again when the answer is delivered.
+	var freeHandle func(*Answer)
+	h.mu.RLock()
+	if group := h.latest[id]; group != nil {
+		freeHandle = group.onDeleted
+	}
+	h.mu.RUnlock()
+	return h.start(ctx, freeHandle, func(slot *C.rh_slot) C.int32_t {
+		return C.raftcore_host_delete_group_async(h.pointer, C.uint64_t(id), milliseconds(ctx),
+			onAnswer, unsafe.Pointer(slot), &slot.error)
+	})
+}
+
 // onClosed marks the group as closed if Close succeeded.
 func (g *Group) onClosed(answer *Answer) {
 	g.host.mu.Lock()

@@ -351,6 +351,11 @@ func (s *slot) run(ctx context.Context, name string, words []string) (text strin
 		return "", s.host.Close()
 	case "address":
 		return s.host.Address()
+	case "stored_groups":
+		ids, err := s.host.StoredGroups()
+		return strings.ReplaceAll(strings.Trim(fmt.Sprint(ids), "[]"), " ", ","), err
+	case "delete_group":
+		return firstOf(call(ctx, s.host, name, words))
 	case "metrics":
 		recorder := httptest.NewRecorder()
 		s.host.Metrics().ServeHTTP(recorder, nil)
