@@ -105,7 +105,7 @@ impl Wait {
                 !it.is_own && facts.confirmations.confirms(it.route, wanted, facts.directory)
             })),
             Until::Saved(index) => (snapshots.has_intact(index) && facts.is_synced)
-                .then(|| number_answer(snapshots.last_command.unwrap_or(state.commands))),
+                .then(|| number_answer(snapshots.stored().last_command.unwrap_or(state.commands))),
             Until::Votes(host) => self.votes(host, facts),
             Until::HasRole { host, ref at, awaited, wanted } => {
                 // Only a refusal is `NotAccepted`. The tool repeats the call then, as it may pass.

@@ -27,7 +27,7 @@ impl Running {
             return Err(Error::not_accepted(reason));
         }
         match wait.until {
-            Until::Saved(index) if index > self.snapshots.last() || self.snapshots.is_stub => {
+            Until::Saved(index) if index > self.snapshots.last() || self.snapshots.has_stub() => {
                 self.request_whole(Schedule::request);
             }
             Until::Saved(_) => {

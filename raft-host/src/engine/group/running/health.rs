@@ -248,7 +248,7 @@ impl Running {
         if health_report.has_backlog {
             // Stop retaining log entries for a member whose state machine is too slow. The member
             // may never catch up, and the log would grow without bound.
-            self.snapshots.release(id);
+            self.snapshots.holds.release(id);
         }
     }
 

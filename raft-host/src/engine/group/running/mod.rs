@@ -21,7 +21,7 @@
 //! | `failover` | replacing a leader whose process has ended |
 //! | `rejoin` | taking a new Raft node id after being removed and added again while unreachable |
 //! | `snapshots` | saving, restoring and sending the state |
-//! | `on_demand` | choosing between a stub and a whole snapshot |
+//! | `on_demand` | who needs a whole snapshot, if the group stores stubs |
 //! | `damage` | checking the stored snapshot, and replacing an unreadable one |
 //! | `health` | a member's own health, and the leader's view of all members |
 //! | `backlog` | the bound for entries that wait for the state machine |

@@ -1,8 +1,5 @@
-//! Chooses between a stub and a whole snapshot, on a host with `snapshots_on_demand`.
-//!
-//! A *stub* is a snapshot that has only the host's header. It stands for the state that the state
-//! machine has just persisted in its database, and lets the log be compacted. A *whole* snapshot
-//! has the state too, and is written only while a member or a call waits for one.
+//! Finds out who needs a whole snapshot, on a host with `snapshots_on_demand`. Such a host writes
+//! one only while a member or a call waits for it, and stubs otherwise.
 
 use std::time::Duration;
 
@@ -14,16 +11,12 @@ use crate::engine::backups::source::IsWaiting;
 use crate::engine::context::Context;
 use crate::engine::ids::MemberId;
 use crate::engine::rules::waits::Until;
+use crate::engine::snapshots::next::Facts;
+use crate::engine::snapshots::schedule::Kind;
 use crate::engine::state::applied::configuration_of;
 
 /// How often the pause between two whole snapshots for members can double.
 const MAX_DOUBLINGS: u32 = 6;
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
-    Stub,
-    Whole,
-}
 
 #[derive(Default)]
 pub(super) struct OnDemand {
@@ -45,38 +38,31 @@ impl OnDemand {
 
 impl Running {
     pub(super) fn set_stores_stubs(&mut self, stores_stubs: bool) {
-        self.snapshots.stores_stubs = stores_stubs;
-        self.snapshots.stagger.pauses_nobody = stores_stubs;
+        self.snapshots.set_stores_stubs(stores_stubs);
         self.storage.set_stores_stubs(stores_stubs);
     }
 
     /// Called after the `persist` for a stub. If that has stored nothing, a whole snapshot follows.
     pub(super) fn save_stub(&mut self, context: &mut Context) {
-        if self.snapshots.stores_stubs {
-            self.save(Some(Box::new(|_| Ok(()))), context);
+        if self.snapshots.stores_stubs() {
+            self.save(Kind::Stub, Some(Box::new(|_| Ok(()))), context);
         } else {
+            self.snapshots.on_given_up();
             context.saves.end(self.tag.group);
         }
     }
 
-    pub(super) fn due_snapshot(&self, context: &Context) -> Option<Kind> {
-        if !self.snapshots.stores_stubs {
-            return self.is_save_due(context).then_some(Kind::Whole);
-        }
-        if !self.snapshots.may_begin(context.now()) || self.replication.has_new_snapshot {
-            return None;
-        }
-        // A stub frees the space of a whole snapshot, which the log or the next one may need.
+    /// Completes the facts for a group that stores stubs.
+    pub(super) fn with_demand(&self, facts: Facts, context: &Context) -> Facts {
         let space = &context.disk.space;
         let room =
             self.snapshots.room_for(self.snapshots.expected_bytes(), &context.settings.options);
-        let lacks_room = space.is_tight() || !space.has_room_for(room) || self.lacks_room(context);
-        let is_in_the_way = self.snapshots.has_whole(Index(1)) && lacks_room;
-        if !is_in_the_way && self.is_whole_needed(context) {
-            return Some(Kind::Whole);
+        Facts {
+            is_needed: self.is_whole_needed(context),
+            is_awaited: self.is_stored_awaited(context),
+            lacks_room: space.is_tight() || !space.has_room_for(room) || self.lacks_room(context),
+            ..facts
         }
-        let is_due = is_in_the_way || self.is_save_due(context);
-        (is_due && !self.is_stored_awaited(context)).then_some(Kind::Stub)
     }
 
     /// Whether a call or a member waits for a snapshot, and cannot use the stored one.

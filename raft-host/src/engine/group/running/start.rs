@@ -23,6 +23,7 @@ use crate::engine::peers::directory::Listing;
 use crate::engine::rules::replies::Replies;
 use crate::engine::rules::skips::Skips;
 use crate::engine::snapshots::header::{Mark, Owner};
+use crate::engine::snapshots::schedule::{Kind, Stored};
 use crate::engine::state::prefix;
 
 /// After a restart, a member sends and receives no Raft messages for up to this many election
@@ -178,15 +179,16 @@ impl Running {
         // Ignore a failure to open the snapshot: it does not matter until a member needs the
         // snapshot.
         let reader = self.storage.open_snapshot(snapshot).ok();
-        let last_bytes = reader.as_ref().map_or(0, raftcore_log::SnapshotReader::bytes);
+        let bytes = reader.as_ref().map_or(0, raftcore_log::SnapshotReader::bytes);
         // The log is measured, because the count in the mark starts at zero when a snapshot begins,
         // even one that is never stored. The replay counts the entries after the mark.
         let payload_bytes = self.storage.payload_bytes(snapshot.index(), position.index)?;
-        self.snapshots.on_loaded(snapshot.index(), last_bytes, entries, payload_bytes);
         // A snapshot that cannot be read now must not be sent later if it may be a stub.
         let is_stub = reader.and_then(|mut it| prefix::is_stub(&mut it).ok());
-        self.snapshots.is_stub = is_stub.unwrap_or(may_have_stub && !snapshot.is_empty());
-        self.snapshots.may_leave_stub = self.snapshots.is_stub;
+        let is_stub = is_stub.unwrap_or(may_have_stub && !snapshot.is_empty());
+        let kind = if is_stub { Kind::Stub } else { Kind::Whole };
+        let stored = Stored { index: snapshot.index(), bytes, kind, last_command: None };
+        self.snapshots.on_loaded(stored, entries, payload_bytes);
         self.set_deadline(self.machine.as_ref().and_then(|machine| machine.deadline));
         self.clock.observe(state.time, context.now());
         self.applied.position = position;
