@@ -5,7 +5,7 @@ use std::io::{self, Read, Write};
 use std::time::Duration;
 
 use raftcore_host::engine::Ask;
-use raftcore_host::{ApplyError, At, StateMachine};
+use raftcore_host::{ApplyError, At, Health, StateMachine};
 
 use crate::engines::{Engines, TICK};
 use crate::network::Relays;
@@ -93,6 +93,43 @@ fn a_member_that_never_opens_its_group_does_not_wake_the_idle_members() {
     for _ in 0..200 {
         assert!(engines.rests());
         engines.run(TICK);
+    }
+}
+
+#[test]
+fn requests_for_heartbeats_do_not_restart_the_idle_period_of_an_awake_leader() {
+    let mut engines = Engines::founded(3);
+    engines.write(1, "a");
+    engines.hold(1, 3, true);
+    engines.hold(3, 1, true);
+    // Host 3 misses its heartbeats and sends `Wake`, which arrives after it has them again.
+    engines.run(5 * TICK);
+    engines.hold(1, 3, false);
+    engines.run(2 * TICK);
+    engines.hold(3, 1, false);
+    // The leader rests at its next tick, and a follower's status shows that a tick later.
+    let took = engines.run_until(Engines::rests);
+    assert!(took <= 2 * TICK, "{took:?}");
+}
+
+#[test]
+fn a_follower_that_closes_and_reopens_around_the_leaders_rest_is_noticed_both_times() {
+    for (before, closed) in (0..6).flat_map(|before| (0..8).map(move |closed| (before, closed))) {
+        let case = format!("closed after {before} ticks, for {closed} ticks");
+        let mut engines = Engines::founded(3);
+        let health = |engines: &Engines| engines.status(1).members[2].health;
+        engines.write(1, "a");
+        engines.run(before * TICK);
+        let close = engines.ask(3, Ask::CloseGroup { deletes: false });
+        engines.wait(close).unwrap();
+        engines.run(closed * TICK);
+        assert!(closed == 0 || health(&engines) == Some(Health::NotRunning), "{case}");
+
+        engines.open_groups(3);
+        engines.run(TICK);
+        let took = engines.run_until(|it| it.status(3).is_ready && it.rests());
+        assert!(took <= 2 * ELECTION_TIMEOUT, "{case}: {took:?}");
+        assert_eq!(health(&engines), Some(Health::Healthy), "{case}");
     }
 }
 

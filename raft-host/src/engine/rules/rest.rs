@@ -134,15 +134,21 @@ impl Rest {
     /// Handles a `Wake` frame, which asks this member to resume ticking an idle group. A follower
     /// sends it when it has received no heartbeats lately, for example after it has started. A
     /// member also sends it when it stops, or when it stops leading.
+    ///
+    /// An awake leader sends heartbeats anyway, and keeps its idle period: on a busy host, late
+    /// requests would keep restarting it. If the leader rests too early, the follower asks again.
     pub(crate) fn on_wake(
         &mut self,
         from: MemberId,
         node: SoftState,
         context: &Context,
     ) -> Option<Silence> {
+        if !self.is_resting {
+            return None;
+        }
         if node.role == RoleKind::Leader {
             self.wake(true, context);
-        } else if self.is_resting && is_led_by(node, from) {
+        } else if is_led_by(node, from) {
             self.wake(false, context);
             return Some(Silence::PrepareElection);
         }
