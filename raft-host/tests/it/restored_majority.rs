@@ -17,13 +17,14 @@ const CAUSE: &str = "the restored group waits for a majority of its hosts";
 
 /// Restores the command "a" for hosts 1 to `hosts`, and starts host 1. `deadline` is the first line
 /// of the snapshot, from which a `Probe` reads the time of its timer.
-fn restored_with(hosts: u64, deadline: &str) -> Engines {
+fn restored_with(hosts: u64, deadline: &str, is_on_demand: bool) -> Engines {
     let old = Cluster::started(&[1]);
     write(old.group(1), [deadline, "a"]);
     let members: Vec<_> = (1..=hosts).map(|id| (id, format!("host-{id}:1"))).collect();
     let mut options = Options::new(1, members.clone());
     (options.election_timeout, options.first_start) = (ELECTION_TIMEOUT, FirstStart::Join);
     (options.log.segment_bytes, options.log.reserve_bytes) = (256 << 10, 256 << 10);
+    options.snapshots_on_demand = is_on_demand;
     let disk = SimDisk::new(1);
     let folder = Folder::open_on(Arc::new(disk.clone()), &options.log).unwrap();
     restore_backup_on(&mut &backup_of(old.group(1))[..], &folder, (1, &members), (1, 1)).unwrap();
@@ -36,7 +37,7 @@ fn restored_with(hosts: u64, deadline: &str) -> Engines {
 }
 
 fn restored(hosts: u64) -> Engines {
-    restored_with(hosts, "none")
+    restored_with(hosts, "none", false)
 }
 
 impl Engines {
@@ -72,6 +73,49 @@ fn a_restored_host_without_a_majority_serves_nothing_and_says_why() {
 fn a_group_that_is_restored_for_one_host_serves_at_once() {
     let mut engines = restored(1);
     assert_eq!((engines.commands(1), engines.warnings(1)), ("a".to_owned(), String::new()));
+}
+
+/// Waits until hosts 1 and 2 show exactly these hosts, all as voters.
+fn await_voters(engines: &mut Engines, hosts: &[u64]) {
+    let shows = |engines: &Engines, host| {
+        let members = &engines.status(host).members;
+        members.iter().map(|it| (it.host, it.is_voter)).eq(hosts.iter().map(|it| (*it, true)))
+    };
+    engines.run_until(|engines| shows(engines, 1) && shows(engines, 2));
+}
+
+#[test]
+fn the_other_hosts_get_the_restored_snapshot_and_nobody_saves_the_state() {
+    for is_on_demand in [false, true] {
+        let mut engines = restored_with(3, "none", is_on_demand);
+        engines.start(2);
+        engines.write(1, "b");
+        engines.run_until(|engines| engines.status(2).is_ready);
+        engines.start(3);
+        await_voters(&mut engines, &[1, 2, 3]);
+        assert_eq!([1, 2, 3].map(|host| engines.saves(host)), [0; 3], "{is_on_demand}");
+
+        engines.stop_all();
+        [2, 3].into_iter().for_each(|host| engines.start(host));
+        assert_eq!([2, 3].map(|host| engines.commands(host)), ["a b", "a b"]);
+    }
+}
+
+#[test]
+fn the_restored_snapshot_leaves_no_trace_of_a_host_that_was_removed_before_it_joined() {
+    let mut engines = restored(3);
+    engines.remove(3);
+    engines.start(2);
+    await_voters(&mut engines, &[1, 2]);
+    // A host that the restore did not list gets the same snapshot.
+    engines.start(4);
+    engines.add_member(1, 4);
+    await_voters(&mut engines, &[1, 2, 4]);
+    let transfer = engines.ask(1, Ask::Transfer(4));
+    engines.wait(transfer).unwrap();
+    engines.write(4, "b");
+    await_voters(&mut engines, &[1, 2, 4]);
+    assert_eq!((engines.commands(2), engines.saves(1)), ("a b".to_owned(), 0));
 }
 
 #[test]
@@ -162,7 +206,7 @@ fn the_wait_does_not_return_with_added_hosts_or_after_a_restart() {
 
 #[test]
 fn timers_and_leader_tasks_wait_for_the_majority() {
-    let mut engines = restored_with(3, "1");
+    let mut engines = restored_with(3, "1", false);
     let leads = engines.ask(1, Ask::WatchLeadership(0));
     engines.run(5 * ELECTION_TIMEOUT);
     assert_eq!((engines.answer(leads), engines.controls[&1].deadlines.passed()), (None, 0));

@@ -1,4 +1,4 @@
-//! The wait of a group that was restored from a backup for several hosts.
+//! A group that was restored from a backup: its wait for the other hosts, and their snapshot.
 //!
 //! Old members that have kept their folders continue as the old group, and refuse their
 //! invitations. So the restored host serves nothing until a majority of its future voters
@@ -6,10 +6,13 @@
 //! therefore lead, forward a command or ask for a read index, and only this host needs the rule.
 //! The operator can still change the member table, and so the hosts that count.
 
+use raftcore::{ConfState, NodeId, Snapshot};
+
 use super::Running;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::formats::records::GroupRecords;
+use crate::engine::ids::MemberId;
 
 /// The wait causes a warning after this many election timeouts. The hosts of a healthy restore
 /// have accepted by then, if they run.
@@ -52,6 +55,20 @@ impl Running {
             self.finish_waits(context);
         }
         Ok(())
+    }
+
+    /// Lets `member` accept the restored snapshot, which saves writing the state again.
+    ///
+    /// A node rejects a snapshot whose configuration lacks it, and the restored one has only this
+    /// host. The node asks for a snapshot only for a member that the log has added since. So the
+    /// receiver is merely a learner earlier than the log says, which changes no quorum. Nobody else
+    /// is added: a host may be removed before it joins, and then no entry would take it out again.
+    pub(super) fn offered_to(&self, member: NodeId, mut snapshot: Snapshot) -> Snapshot {
+        let configuration = &mut snapshot.conf_state;
+        if self.was_restored && *configuration == ConfState::with_voters([self.own.0]) {
+            configuration.learners.push(MemberId::from(member).0);
+        }
+        snapshot
     }
 
     pub(super) fn warn_of_awaited_hosts(&self, context: &mut Context) {

@@ -108,6 +108,8 @@ pub(crate) struct Running {
     recovered_at: Index,
     /// Whether the group was restored here, and serves nothing yet: see `after_restore`.
     pub(crate) awaits_hosts: bool,
+    /// Whether `awaits_hosts` was set when this member started.
+    was_restored: bool,
     storage: GroupStorage,
     node: Node<NodeLog>,
     routes: Routes,

@@ -104,6 +104,7 @@ impl Running {
     /// Whether the stored snapshot can be sent to `member`.
     fn is_stored_for(&self, member: MemberId) -> bool {
         let stored = self.storage.snapshot().ok().filter(|it| self.snapshots.has_whole(it.index()));
+        let stored = stored.zip(member.node()).map(|(it, node)| self.offered_to(node, it));
         let configuration = stored.and_then(|it| configuration_of(&it.conf_state).ok());
         configuration.zip(member.node()).is_some_and(|(it, node)| it.contains(node))
     }

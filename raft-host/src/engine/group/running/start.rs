@@ -117,11 +117,13 @@ impl Running {
         let Repairs { skipped, failed } = Repairs::read(&storage)?;
         let commit = node.hard_state().commit;
         let work = MachineWork::after_start(&storage, commit, context)?;
+        let awaits_hosts = GroupRecords::read(&storage)?.awaits_hosts;
         let mut running = Box::new(Self {
             tag: GroupTag { group: GroupId(storage.id()), identity: member_identity.identity },
             own: member_identity.member,
             recovered_at: Continued::read(&storage)?.map(|it| it.appended).unwrap_or_default(),
-            awaits_hosts: GroupRecords::read(&storage)?.awaits_hosts,
+            awaits_hosts,
+            was_restored: awaits_hosts,
             storage,
             node,
             routes: Routes { founders, ..Routes::default() },
