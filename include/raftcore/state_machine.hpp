@@ -138,7 +138,8 @@ public:
     /// Captures a point-in-time copy of the state, and returns a function that writes the copy in
     /// the format of `save`. That function runs on another thread while further commands are
     /// applied. Return an empty function if the state cannot be copied cheaply. The host keeps this
-    /// state machine alive until it has destroyed the function.
+    /// state machine alive until it has destroyed the function. It may never call the function, so
+    /// release the copy in the destructor of something that the function has captured.
     virtual std::function<void(std::ostream &)> freeze() const { return {}; }
 
     /// Returns the time since 1970 at which the host should next call `on_deadline`. The result

@@ -3,6 +3,7 @@
 import asyncio
 import threading
 import time
+import weakref
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from copy import copy
@@ -114,6 +115,27 @@ def test_frozen_digest_with_other_bytes_differs_with_asyncio(tmp_path):
             return await group.verify(timeout=120)
 
     assert asyncio.run(verify()).differing == (1, 2)
+
+
+def test_copy_whose_file_cannot_be_created_is_freed_without_a_call(tmp_path):
+    steps = []
+
+    class Closing(Jobs):
+        def freeze(self):
+            def write(file):
+                steps.append("written")
+
+            weakref.finalize(write, steps.append, "closed")
+            return write
+
+    with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}, timeout=120) as host:
+        group = host.group(Closing())
+        group.propose("a")
+        (tmp_path / "0000000001.snapshot").mkdir()
+        with pytest.raises(raft.NotAccepted, match="no snapshot was made"):
+            group.snapshot()
+        group.propose("b")
+        assert steps[:1] == ["closed"]
 
 
 def test_freeze_is_not_used_for_a_digest(tmp_path, caplog):

@@ -94,6 +94,9 @@ type Freezer interface {
 	// copy in the format of Save. The host calls that function on another goroutine. Freeze returns
 	// nil if it cannot make a cheap copy at the moment. After a panic, the host reports a warning
 	// and uses Save for the next snapshot.
+	//
+	// The host may never call the function, and then only drops its reference. So if the copy must
+	// be closed, also register that with [runtime.AddCleanup].
 	Freeze() func(io.Writer) error
 }
 

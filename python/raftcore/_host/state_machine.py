@@ -102,6 +102,9 @@ class StateMachine:
         format of `save`, make a copy of the state machine, and return its `save_to`. A shallow copy
         is safe only if `apply` never changes a value in place. Return None if the state cannot be
         copied cheaply.
+
+        The host may never call the function, and then only drops its reference. So if the copy must
+        be closed, also register that with `weakref.finalize`.
         """
         return None
 

@@ -1,6 +1,8 @@
 // Tests freeze_digest: digests that are computed from frozen copies, while commands go on.
 #include "host.hpp"
 
+#include <filesystem>
+
 using writer = std::function<void(std::ostream &)>;
 
 /// A list whose copies, for snapshots and for digests, wait for `may_write`.
@@ -10,9 +12,12 @@ struct freezing : list {
     const std::shared_ptr<std::shared_future<void>> gate =
         std::make_shared<std::shared_future<void>>(may_write.get_future());
 
+    mutable std::atomic<int> taken = 0;
+
     long copies() const { return gate.use_count() - 1; }
     writer freeze() const override
     {
+        taken++;
         return [copy = text, shared = gate](std::ostream &out) { shared->wait(), out << copy; };
     }
     writer freeze_digest() const override { return freeze(); }
@@ -51,6 +56,18 @@ static void commands_go_on_and_the_digests_equal_those_of_another_member(const t
     OK(snapshot.get());
     OK(first.close());
     CHECK(machine->copies() == 0);
+}
+
+/// This also covers `free_frozen` of C, which destroys the function. A call would block the test.
+static void a_copy_whose_file_cannot_be_created_is_destroyed_without_a_call(const temporary &root)
+{
+    const auto machine = std::make_shared<freezing>();
+    host all = host::open(root / "no file", alone()).value();
+    group jobs = all.open_group(1, machine).value();
+    OK(jobs.propose("a"));
+    CHECK(std::filesystem::create_directory(root / "no file/0000000001.snapshot"));
+    CHECK(!jobs.snapshot().ok());
+    CHECK(machine->taken == 1 && machine->copies() == 0);
 }
 
 /// A list whose `freeze_digest` is a function of the test.
@@ -128,6 +145,7 @@ int main()
 {
     const temporary root;
     commands_go_on_and_the_digests_equal_those_of_another_member(root);
+    a_copy_whose_file_cannot_be_created_is_destroyed_without_a_call(root);
     a_failure_costs_only_the_digest(root);
     close_fails_the_stream_and_waits_for_the_function(root);
     a_simulation_reports_only_a_copy_that_is_not_frozen();

@@ -74,6 +74,9 @@ pub trait StateMachine: Send {
     /// continue to be applied. The copy must write the same bytes as [`save`](Self::save) would.
     /// The default returns `None`, which means that no cheap copy is available. The state machine
     /// is not dropped before its copies have been written or dropped.
+    ///
+    /// The host may drop the function without calling it, for example if it cannot create the
+    /// snapshot's file. So release what the copy holds in a destructor.
     fn freeze(&self) -> Option<Frozen> {
         None
     }

@@ -202,6 +202,19 @@ fn a_state_machine_outlives_its_frozen_copy() {
 }
 
 #[test]
+fn a_frozen_copy_whose_file_cannot_be_created_is_dropped_without_a_call() {
+    let cluster = Cluster::new(&[1]);
+    let host = Host::open(cluster.path(1), &cluster.options(1)).unwrap();
+    let steps = Arc::default();
+    let machine = Database(Recorder { steps: Arc::clone(&steps), last_step: "dropped" });
+    let group = host.group(1, Box::new(machine)).unwrap();
+    group.propose("a").unwrap();
+    std::fs::create_dir(cluster.path(1).join("0000000001.snapshot")).unwrap();
+    assert_eq!(kind(group.snapshot()), ErrorKind::NotAccepted);
+    assert_eq!(steps.lock().unwrap().first(), Some(&"copy dropped"));
+}
+
+#[test]
 fn a_state_machine_can_reject_a_command_but_its_panic_stops_the_member() {
     let cluster = Cluster::started(&[1]);
     let group = cluster.group(1);
