@@ -1645,6 +1645,10 @@ typedef struct raftcore_member {
     raftcore_health health;
     /// Reserved; always zero.
     uint32_t reserved4;
+    /// How many bytes of the snapshot that this host is sending have reached the member.
+    uint64_t snapshot_sent_bytes;
+    /// The size of the snapshot that this host is sending to the member; zero if it sends none.
+    uint64_t snapshot_total_bytes;
 } raftcore_member;
 
 /// The members of a group, sorted by raftcore_member.number.
@@ -1700,6 +1704,13 @@ typedef struct raftcore_group_state {
     /// The indexes of the failing commands that an operator has skipped with
     /// raftcore_group_skip_command.
     raftcore_ids skipped_commands;
+    /// The number of snapshots that this member has begun to save since the group opened, with
+    /// freeze or save. A stub does not count.
+    uint64_t saves;
+    /// The number of snapshots that the state machine has restored since the group opened.
+    uint64_t restores;
+    /// The number of calls of persist that have stored the state since the group opened.
+    uint64_t persists;
 } raftcore_group_state;
 
 /// Writes a pointer to the group's current status to out. The call never blocks. The caller owns

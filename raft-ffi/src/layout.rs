@@ -198,13 +198,14 @@ fn host_layouts() -> Vec<Layout> {
         raftcore_answer { struct_size, status, reserved, data, message, silent, detail, reserved2 }
         raftcore_member {
             host, number, address, lag, last_contact_ms, is_voter, reserved, is_lost, reserved2,
-            metadata, never_votes, reserved3, health, reserved4,
+            metadata, never_votes, reserved3, health, reserved4, snapshot_sent_bytes,
+            snapshot_total_bytes,
         }
         raftcore_members { items, count, stride }
         raftcore_group_state {
             struct_size, group, host, number, leader, term, commit, applied, last, commands,
             members, waits_for, stopped, is_ready, is_resting, machine_version, reserved,
-            failed_command, skipped_commands,
+            failed_command, skipped_commands, saves, restores, persists,
         }
     }
 }

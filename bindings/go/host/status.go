@@ -26,6 +26,9 @@ type Member struct {
 	// Health is the leader's view of the member: "healthy", "slow_disk", "behind", "disk_full",
 	// "not_running", "down" or "lost". It is empty if this host is not the leader.
 	Health string
+	// SnapshotSentBytes is how many bytes of the snapshot that this host is sending have reached
+	// the member. SnapshotTotalBytes is the size of that snapshot, or zero if this host sends none.
+	SnapshotSentBytes, SnapshotTotalBytes uint64
 }
 
 // Status is the state of a group as this host sees it. It is at most one tick out of date.
@@ -59,6 +62,13 @@ type Status struct {
 	FailedCommand uint64
 	// SkippedCommands has the indexes of the commands that an operator has skipped.
 	SkippedCommands []uint64
+	// Saves counts the snapshots that this member has begun to save since the group opened, with
+	// Freeze or Save. A stub does not count.
+	Saves uint64
+	// Restores counts the snapshots that the state machine has restored since the group opened.
+	Restores uint64
+	// Persists counts the calls of Persist that have stored the state since the group opened.
+	Persists uint64
 }
 
 // Status returns the state of the group.
@@ -70,6 +80,7 @@ func (g *Group) Status() (Status, error) {
 		WaitsFor: s.WaitsFor, Stopped: s.Stopped, IsReady: s.IsReady, IsResting: s.IsResting,
 		MachineVersion: s.MachineVersion, FailedCommand: s.FailedCommand,
 		SkippedCommands: s.SkippedCommands,
+		Saves:           s.Saves, Restores: s.Restores, Persists: s.Persists,
 	}
 	for _, member := range s.Members {
 		status.Members = append(status.Members, Member(member))

@@ -114,6 +114,8 @@ class MemberStatus:
             Literal["never_votes"],
             Literal["metadata"],
             Literal["health"],
+            Literal["snapshot_sent_bytes"],
+            Literal["snapshot_total_bytes"],
         ]
     ]
     def __new__(
@@ -128,6 +130,8 @@ class MemberStatus:
         never_votes: bool = ...,
         metadata: bytes = ...,
         health: str | None = ...,
+        snapshot_sent_bytes: int = ...,
+        snapshot_total_bytes: int = ...,
     ) -> Self: ...
     @property
     def host(self) -> int: ...
@@ -149,6 +153,10 @@ class MemberStatus:
     def metadata(self) -> bytes: ...
     @property
     def health(self) -> str | None: ...
+    @property
+    def snapshot_sent_bytes(self) -> int: ...
+    @property
+    def snapshot_total_bytes(self) -> int: ...
     def __eq__(self, other: object, /) -> bool: ...
     def __hash__(self) -> int: ...
 
@@ -173,6 +181,9 @@ class GroupStatus:
             Literal["machine_version"],
             Literal["failed_command"],
             Literal["skipped_commands"],
+            Literal["saves"],
+            Literal["restores"],
+            Literal["persists"],
         ]
     ]
     def __new__(
@@ -194,6 +205,9 @@ class GroupStatus:
         machine_version: int = ...,
         failed_command: int | None = ...,
         skipped_commands: Iterable[int] = ...,
+        saves: int = ...,
+        restores: int = ...,
+        persists: int = ...,
     ) -> Self: ...
     @property
     def group(self) -> int: ...
@@ -229,6 +243,12 @@ class GroupStatus:
     def failed_command(self) -> int | None: ...
     @property
     def skipped_commands(self) -> tuple[int, ...]: ...
+    @property
+    def saves(self) -> int: ...
+    @property
+    def restores(self) -> int: ...
+    @property
+    def persists(self) -> int: ...
     @property
     def is_leader(self) -> bool: ...
     def to_json(self) -> str: ...

@@ -14,7 +14,8 @@ value! {
     /// The state of a member of a group.
     MemberStatus (
         host, member, address, is_voter, lag=None, last_contact=None, is_lost=false,
-        never_votes=false, metadata=Vec::new(), health=None
+        never_votes=false, metadata=Vec::new(), health=None, snapshot_sent_bytes=0,
+        snapshot_total_bytes=0
     ) {
         /// The id of the member's host.
         host: u64,
@@ -39,6 +40,10 @@ value! {
         /// The member's health: "healthy", "slow_disk", "behind", "disk_full", "not_running",
         /// "down" or "lost". Set only in the leader's status.
         health: Option<String>,
+        /// How many bytes of the snapshot that this host is sending have reached the member.
+        snapshot_sent_bytes: u64,
+        /// The size of the snapshot that this host is sending to the member; zero if it sends none.
+        snapshot_total_bytes: u64,
     }
 }
 value! {
@@ -46,7 +51,8 @@ value! {
     GroupStatus (
         group, host, member, leader, term, commit, applied, last, commands, members,
         waits_for=Many::default(), stopped=None, is_ready=false, is_resting=false,
-        machine_version=0, failed_command=None, skipped_commands=Many::default()
+        machine_version=0, failed_command=None, skipped_commands=Many::default(), saves=0,
+        restores=0, persists=0
     ) {
         /// The id of the group.
         group: u64,
@@ -85,6 +91,13 @@ value! {
         failed_command: Option<u64>,
         /// The indexes of the commands that an operator has skipped.
         skipped_commands: Many<u64>,
+        /// The number of snapshots that this member has begun to save since the group opened. A
+        /// stub does not count.
+        saves: u64,
+        /// The number of snapshots that the state machine has restored since the group opened.
+        restores: u64,
+        /// The number of calls of `persist` that have stored the state since the group opened.
+        persists: u64,
     }
     #[getter]
     /// Whether this host is the leader.
@@ -235,6 +248,8 @@ impl From<raftcore_host::Status> for GroupStatus {
             never_votes: member.never_votes,
             metadata: member.metadata,
             health: member.health.map(|health| health.name().to_owned()),
+            snapshot_sent_bytes: member.snapshot_sent_bytes,
+            snapshot_total_bytes: member.snapshot_total_bytes,
         };
         Self {
             group: status.group,
@@ -254,6 +269,9 @@ impl From<raftcore_host::Status> for GroupStatus {
             machine_version: status.machine_version,
             failed_command: status.failed_command,
             skipped_commands: Many(status.skipped_commands),
+            saves: status.saves,
+            restores: status.restores,
+            persists: status.persists,
         }
     }
 }
@@ -274,7 +292,7 @@ impl From<MemberStatus> for raftcore_host::MemberStatus {
         let mut all = [Healthy, SlowDisk, Behind, DiskFull, NotRunning, Down, Lost].into_iter();
         let health = all.find(|health| Some(health.name()) == ours.health.as_deref());
         let mut status = copied!(ours: host, member, address, is_voter, lag, last_contact, is_lost,
-            never_votes, metadata);
+            never_votes, metadata, snapshot_sent_bytes, snapshot_total_bytes);
         status.health = health;
         status
     }
@@ -283,7 +301,8 @@ impl From<MemberStatus> for raftcore_host::MemberStatus {
 impl From<GroupStatus> for raftcore_host::Status {
     fn from(ours: GroupStatus) -> Self {
         let mut status = copied!(ours: group, host, member, leader, term, commit, applied, last,
-            commands, stopped, is_ready, is_resting, machine_version, failed_command);
+            commands, stopped, is_ready, is_resting, machine_version, failed_command, saves,
+            restores, persists);
         status.members = ours.members.0.into_iter().map(Into::into).collect();
         status.waits_for = ours.waits_for.0;
         status.skipped_commands = ours.skipped_commands.0;

@@ -98,10 +98,30 @@ fn of_running(running: &Running) -> Output {
     if count == 1 && !groups[0].members.is_empty() {
         output = output.line("").lines(member_table(groups));
     }
+    output = output.paragraph(copies(groups));
     let remarks = groups.iter().flat_map(remarks);
     let remarks = advice::about_founding(status, &running.folder).into_iter().chain(remarks);
     let advice = advice::about_members(status, &running.folder);
     output.paragraph(remarks.chain(advice).collect()).paragraph(troubles(status))
+}
+
+/// Returns a line with the counts of all groups, unless they are zero, and one for each transfer.
+fn copies(groups: &[Status]) -> Vec<String> {
+    let sum = |count: fn(&Status) -> u64| groups.iter().map(count).fold(0, u64::saturating_add);
+    let counts @ [saves, restores, persists] =
+        [sum(|it| it.saves), sum(|it| it.restores), sum(|it| it.persists)];
+    let counts = (counts != [0; 3]).then(|| {
+        format!("Since the groups opened: saves {saves}, restores {restores}, persists {persists}.")
+    });
+    let transfers = groups.iter().flat_map(|group| {
+        group.members.iter().filter(|it| it.snapshot_total_bytes > 0).map(|it| {
+            format!(
+                "Group {} sends a snapshot to host {}: {} of {} bytes.",
+                group.group, it.host, it.snapshot_sent_bytes, it.snapshot_total_bytes
+            )
+        })
+    });
+    counts.into_iter().chain(transfers).collect()
 }
 
 fn preferred_leaders(hosts: &[u64]) -> Option<String> {
@@ -320,6 +340,19 @@ mod tests {
             state(&group_status(&json!({ "member": 1, "leader": leader })), &host)
         };
         assert_eq!([state_with(None), state_with(Some(2))], ["no leader", "disk full"]);
+    }
+
+    #[test]
+    fn the_counts_and_the_transfers_are_shown_if_there_are_any() {
+        let idle = group_status(&json!({ "group": 1, "members": [{}] }));
+        assert!(copies(std::slice::from_ref(&idle)).is_empty());
+        let member = json!({ "host": 4, "snapshot_sent_bytes": 5, "snapshot_total_bytes": 9 });
+        let busy = json!({ "group": 2, "saves": 1, "persists": 3, "members": [member] });
+        let expected = [
+            "Since the groups opened: saves 1, restores 0, persists 3.",
+            "Group 2 sends a snapshot to host 4: 5 of 9 bytes.",
+        ];
+        assert_eq!(copies(&[idle, group_status(&busy)]), expected);
     }
 
     fn shown_warning(text: &str, leader: Option<u64>) -> Vec<String> {

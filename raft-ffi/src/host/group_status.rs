@@ -70,6 +70,10 @@ pub struct raftcore_member {
     pub health: raftcore_health,
     /// Reserved; always zero.
     pub reserved4: u32,
+    /// How many bytes of the snapshot that this host is sending have reached the member.
+    pub snapshot_sent_bytes: u64,
+    /// The size of the snapshot that this host is sending to the member; zero if it sends none.
+    pub snapshot_total_bytes: u64,
 }
 
 /// The members of a group, sorted by raftcore_member.number.
@@ -129,6 +133,13 @@ pub struct raftcore_group_state {
     /// The indexes of the failing commands that an operator has skipped with
     /// raftcore_group_skip_command.
     pub skipped_commands: raftcore_ids,
+    /// The number of snapshots that this member has begun to save since the group opened, with
+    /// freeze or save. A stub does not count.
+    pub saves: u64,
+    /// The number of snapshots that the state machine has restored since the group opened.
+    pub restores: u64,
+    /// The number of calls of persist that have stored the state since the group opened.
+    pub persists: u64,
 }
 
 sized!(raftcore_group_state since is_ready);
@@ -217,6 +228,9 @@ impl Backing {
             reserved: 0,
             failed_command: status.failed_command.unwrap_or_default(),
             skipped_commands: raftcore_ids::of(&status.skipped_commands),
+            saves: status.saves,
+            restores: status.restores,
+            persists: status.persists,
         }
     }
 }
@@ -248,6 +262,8 @@ impl raftcore_member {
                 _ => RAFTCORE_HEALTH_UNKNOWN,
             },
             reserved4: 0,
+            snapshot_sent_bytes: member.snapshot_sent_bytes,
+            snapshot_total_bytes: member.snapshot_total_bytes,
         }
     }
 }

@@ -60,6 +60,7 @@ pub(crate) struct Checks {
 impl Display for Metrics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.put_groups(f)?;
+        self.put_copies(f)?;
         self.put_members(f)?;
         self.put_host(f)?;
         let help =
@@ -117,6 +118,23 @@ impl Metrics {
         let help = "Size of the table of request ids, as a fraction of max_request_bytes.";
         let line = |it: &Status| (format!("{{group=\"{}\"}}", it.group), it.request_ids_ratio);
         put(f, "request_ids_ratio", "gauge", help, self.groups.iter().map(line))
+    }
+
+    fn put_copies(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut counter = |name, help, value: fn(&Status) -> u64| {
+            let line = |status: &Status| (format!("{{group=\"{}\"}}", status.group), value(status));
+            put(f, name, "counter", help, self.groups.iter().map(line))
+        };
+        counter("saves_total", "Snapshots begun with freeze or save.", |it| it.saves)?;
+        counter("restores_total", "Snapshots restored.", |it| it.restores)?;
+        counter("persists_total", "Calls of persist that stored the state.", |it| it.persists)?;
+        let sent =
+            self.of_members(|it| (it.snapshot_total_bytes > 0).then_some(it.snapshot_sent_bytes));
+        let help = "Bytes that have reached a member, of the snapshot that this host is sending.";
+        put(f, "member_snapshot_sent_bytes", "gauge", help, sent)?;
+        let total = self.of_members(|it| Some(it.snapshot_total_bytes).filter(|bytes| *bytes > 0));
+        let help = "Size of the snapshot that this host is sending to a member.";
+        put(f, "member_snapshot_total_bytes", "gauge", help, total)
     }
 
     fn put_members(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -46,6 +46,16 @@ pub struct Status {
     pub failed_command: Option<u64>,
     /// The indexes of the commands that an operator has skipped.
     pub skipped_commands: Vec<u64>,
+    /// How many snapshots this member has begun to save since the group opened, with `freeze` or
+    /// `save`. A stub does not count.
+    #[serde(default)]
+    pub saves: u64,
+    /// How many snapshots the state machine has restored since the group opened.
+    #[serde(default)]
+    pub restores: u64,
+    /// How many calls of `persist` have stored the state since the group opened.
+    #[serde(default)]
+    pub persists: u64,
     /// The size of the table of request ids, as a fraction of this host's `max_request_bytes`.
     #[serde(skip)]
     pub(crate) request_ids_ratio: f64,
@@ -103,6 +113,12 @@ pub struct MemberStatus {
     /// On the leader: the member's health.
     #[serde(deserialize_with = "known_health")]
     pub health: Option<Health>,
+    /// How many bytes of the snapshot that this host is sending have reached the member.
+    #[serde(default)]
+    pub snapshot_sent_bytes: u64,
+    /// The size of the snapshot that this host is sending to the member; zero if it sends none.
+    #[serde(default)]
+    pub snapshot_total_bytes: u64,
 }
 
 fn to_seconds<S: Serializer>(time: &Option<Duration>, out: S) -> Result<S::Ok, S::Error> {
@@ -185,7 +201,10 @@ mod tests {
         let mut status: Status = serde_json::from_str(JSON).unwrap();
         assert_eq!(status.members[0].last_contact, Some(Duration::from_nanos(12_345_678)));
         assert_eq!(status.members[0].health, Some(Health::DiskFull));
-        assert_eq!(status.to_json(), JSON);
+        let transfer = r#""disk_full","snapshot_sent_bytes":0,"snapshot_total_bytes":0"#;
+        let counts = r#"[11],"saves":0,"restores":0,"persists":0"#;
+        let extended = JSON.replace(r#""disk_full""#, transfer).replace("[11]", counts);
+        assert_eq!(status.to_json(), extended);
         status.members[0].metadata = b"a\xff".into();
         assert!(status.to_json().contains("\"metadata\":\"a\u{fffd}\""));
     }

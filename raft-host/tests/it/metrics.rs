@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use raftcore_host::{ApplyError, At, Host, StateMachine};
 
+use crate::engines::Engines;
+use crate::pair::ELECTION_TIMEOUT;
 use crate::support::{Cluster, List, wait_for};
 
 const PAUSE: Duration = Duration::from_millis(20);
@@ -37,6 +39,32 @@ fn a_slow_command_shows_in_the_commit_and_apply_histograms() {
     let metrics = host.metrics();
     assert!(metrics.sync_times.count() > 0);
     assert_eq!((metrics.certificate_days, metrics.authority_days), (None, None));
+}
+
+#[test]
+fn saves_restores_and_persists_are_counted_and_a_stub_is_no_save() {
+    let mut engines = Engines::founded_with(1, 1, |options| {
+        (options.snapshots_on_demand, options.snapshot_bytes) = (true, 1000);
+        options.persist_interval = Some(2 * ELECTION_TIMEOUT);
+    });
+    (0..20).for_each(|_| engines.write(1, &"x".repeat(1000)));
+    engines.run_until(Engines::rests);
+    assert!(engines.status(1).saves == 0 && engines.status(1).persists > 0);
+
+    engines.start(2);
+    engines.add_member(1, 2);
+    engines.run_until(|engines| engines.status(2).is_ready);
+    // This command is persisted while the group rests.
+    engines.write(1, "b");
+    engines.run(3 * ELECTION_TIMEOUT);
+    for (host, saves, restores) in [(1, 1, 0), (2, 0, 1)] {
+        let persists = engines.controls[&host].persist.passed();
+        let text = engines.sides[&host].outside.metrics.to_string();
+        for (name, count) in [("saves", saves), ("restores", restores), ("persists", persists)] {
+            let line = format!("raftcore_host_{name}_total{{group=\"1\"}} {count}\n");
+            assert!(text.contains(&line), "{line} is not in\n{text}");
+        }
+    }
 }
 
 #[test]

@@ -62,6 +62,32 @@ fn a_join_under_writes_resumes_its_transfer_after_a_reset() {
 }
 
 #[test]
+fn the_status_and_the_metrics_show_a_transfer_only_while_it_runs() {
+    let mut engines = with_state(1, 1);
+    let shown = |engines: &Engines| {
+        let member = &engines.status(1).members[1];
+        (member.snapshot_sent_bytes as usize, member.snapshot_total_bytes as usize)
+    };
+    let metrics = |engines: &Engines| engines.sides[&1].outside.metrics.to_string();
+    engines.start(2);
+    engines.add_member(1, 2);
+    engines.run_until(|engines| engines.bytes_sent > STATE / 2);
+    let (sent, total) = shown(&engines);
+    assert!((STATE / 4..STATE * 3 / 4).contains(&sent) && total / MIB == 12, "{sent} of {total}");
+    for (name, bytes) in [("sent", sent), ("total", total)] {
+        let line = format!("member_snapshot_{name}_bytes{{group=\"1\",host=\"2\"}} {bytes}\n");
+        assert!(metrics(&engines).contains(&line), "{line} is not in\n{}", metrics(&engines));
+    }
+
+    engines.part([1, 2]);
+    engines.run(TICK);
+    assert_eq!(shown(&engines), (0, 0));
+    assert_resumes(&mut engines);
+    assert_eq!(shown(&engines), (0, 0));
+    assert!(!metrics(&engines).contains("member_snapshot_total_bytes{"));
+}
+
+#[test]
 fn a_large_transfer_resumes_after_a_long_outage() {
     let mut engines = with_state(1, 1);
     interrupt_join(&mut engines);

@@ -589,7 +589,7 @@
         <var-decl name='reserved' type-id='type-id-14' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_group_state' size-in-bits='1344' is-struct='yes' visibility='default' id='type-id-49'>
+    <class-decl name='raftcore_group_state' size-in-bits='1536' is-struct='yes' visibility='default' id='type-id-49'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='struct_size' type-id='type-id-12' visibility='default'/>
       </data-member>
@@ -646,6 +646,15 @@
       </data-member>
       <data-member access='public' layout-offset-in-bits='1216'>
         <var-decl name='skipped_commands' type-id='type-id-16' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='1344'>
+        <var-decl name='saves' type-id='type-id-9' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='1408'>
+        <var-decl name='restores' type-id='type-id-9' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='1472'>
+        <var-decl name='persists' type-id='type-id-9' visibility='default'/>
       </data-member>
     </class-decl>
     <class-decl name='raftcore_hard_state' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-51'>
@@ -786,7 +795,7 @@
         <var-decl name='count' type-id='type-id-12' visibility='default'/>
       </data-member>
     </class-decl>
-    <class-decl name='raftcore_member' size-in-bits='704' is-struct='yes' visibility='default' id='type-id-58'>
+    <class-decl name='raftcore_member' size-in-bits='832' is-struct='yes' visibility='default' id='type-id-58'>
       <data-member access='public' layout-offset-in-bits='0'>
         <var-decl name='host' type-id='type-id-9' visibility='default'/>
       </data-member>
@@ -828,6 +837,12 @@
       </data-member>
       <data-member access='public' layout-offset-in-bits='672'>
         <var-decl name='reserved4' type-id='type-id-14' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='704'>
+        <var-decl name='snapshot_sent_bytes' type-id='type-id-9' visibility='default'/>
+      </data-member>
+      <data-member access='public' layout-offset-in-bits='768'>
+        <var-decl name='snapshot_total_bytes' type-id='type-id-9' visibility='default'/>
       </data-member>
     </class-decl>
     <class-decl name='raftcore_members' size-in-bits='192' is-struct='yes' visibility='default' id='type-id-61'>

@@ -90,7 +90,9 @@ impl Engine {
             self.with_running(order.group, |group, context| group.send_snapshot(order, context));
         }
         for report in std::mem::take(&mut self.context.snapshots.reports) {
-            self.with_running(report.group, |group, _| {
+            self.with_running(report.group, |group, context| {
+                // The group may rest, and would then keep showing the transfer.
+                group.publish_again(context);
                 group.report_snapshot(report.member, report.status)
             });
         }

@@ -116,7 +116,9 @@ pub(crate) enum Output {
         order: Order,
         copy: Frozen,
     },
-    Restored,
+    Restored {
+        is_durable: bool,
+    },
 }
 
 /// The state machine's method that a job calls.
@@ -250,8 +252,9 @@ impl Machine {
                 if self.version > 1 {
                     self.tell_machine_version(false)?;
                 }
-                self.durability.persist(&mut **self.program, &mark, Failure::NotRestored)?;
-                Output::Restored
+                let is_durable =
+                    self.durability.persist(&mut **self.program, &mark, Failure::NotRestored)?;
+                Output::Restored { is_durable }
             }
             Task::Read(batch, mark) => {
                 let is_durable = mark.map(|mark| self.persist(&mark)).transpose()?;

@@ -13,7 +13,7 @@ use raftcore::{Body, Index, Message, NodeId, Snapshot, SnapshotStatus, wire};
 use raftcore_log::SnapshotReader;
 
 use crate::engine::formats::frame::{Frame, GroupFrame};
-use crate::engine::ids::{ConnectionId, GroupId, GroupTag, HostId, Route};
+use crate::engine::ids::{ConnectionId, GroupId, GroupTag, HostId, MemberId, Route};
 use crate::engine::jobs::Work;
 use crate::engine::outbox::Outbox;
 use crate::engine::peers::{Peers, Sender};
@@ -44,6 +44,8 @@ pub(crate) struct Stream {
     /// The Raft message, without the snapshot data.
     message: Bytes,
     bytes: u64,
+    /// How many of the bytes the receiver has.
+    sent: u64,
     /// The reader of the snapshot file. `None` while a background job is reading a chunk.
     reader: Option<SnapshotReader>,
     is_announced: bool,
@@ -87,6 +89,7 @@ impl Stream {
             index: snapshot.index(),
             message: wire::encode(&Message { body, ..*message }),
             bytes: SnapshotReader::bytes(&reader),
+            sent: 0,
             reader: Some(reader),
             is_announced: false,
             wanted: None,
@@ -130,6 +133,12 @@ impl Outgoing {
     /// The connections on which snapshots of this group are being sent.
     pub(crate) fn connections_of(&self, group: GroupId) -> impl Iterator<Item = ConnectionId> {
         self.streams.iter().filter(move |(_, it)| it.tag.group == group).map(|(id, _)| *id)
+    }
+
+    /// The sent and the total bytes of the running transfer to a member.
+    pub(crate) fn progress(&self, group: GroupId, member: MemberId) -> Option<(u64, u64)> {
+        let is_for = |it: &&Stream| it.tag.group == group && MemberId::from(it.member) == member;
+        self.streams.values().find(is_for).map(|stream| (stream.sent, stream.bytes))
     }
 
     /// The connections that are sending a snapshot older than their group's stored snapshot.
@@ -219,6 +228,7 @@ impl Outgoing {
     pub(crate) fn on_wanted(&mut self, connection: ConnectionId, offset: u64) {
         if let Some(stream) = self.streams.get_mut(&connection) {
             stream.wanted = Some(offset);
+            stream.sent = offset.min(stream.bytes);
         }
     }
 

@@ -145,9 +145,10 @@ fn list(numbers: impl IntoIterator<Item = u64>) -> String {
 
 fn show_status(status: Status) -> String {
     format!(
-        "{} number={} leader={} members={} waits_for={} machine_version={} failed_command={} \
+        "{} {} number={} leader={} members={} waits_for={} machine_version={} failed_command={} \
          skipped_commands={} stopped={}",
         fields!(status, "": group host term commit applied last commands is_ready is_resting),
+        fields!(status, "": saves restores persists),
         status.member,
         status.leader.unwrap_or_default(),
         list(status.members.iter().map(|member| member.host)),
@@ -161,8 +162,9 @@ fn show_status(status: Status) -> String {
 
 fn show_member(member: &MemberStatus) -> String {
     format!(
-        "{} number={} address={} lag={} last_contact_ms={} health={} metadata={}",
+        "{} {} number={} address={} lag={} last_contact_ms={} health={} metadata={}",
         fields!(member, "": host is_voter is_lost never_votes),
+        fields!(member, "": snapshot_sent_bytes snapshot_total_bytes),
         member.member,
         member.address,
         member.lag.map_or(-1, i128::from),

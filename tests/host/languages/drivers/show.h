@@ -41,6 +41,7 @@ static void show_status(const raftcore_group_state *it)
     SHOW(it, group), SHOW(it, host), SHOW(it, number), SHOW(it, leader), SHOW(it, term);
     SHOW(it, commit), SHOW(it, applied), SHOW(it, last), SHOW(it, commands);
     SHOW(it, is_ready), SHOW(it, is_resting), SHOW(it, machine_version), SHOW(it, failed_command);
+    SHOW(it, saves), SHOW(it, restores), SHOW(it, persists);
     show(" members=");
     for (size_t i = 0; i < it->members.count; i++)
         show(i ? ",%lld" : "%lld", (long long)raftcore_member_at(&it->members, i)->host);
@@ -55,6 +56,7 @@ static void show_member(const raftcore_member *it)
     show(" health=%s", healths[it->health]);
     SHOW(it, host), SHOW(it, number), SHOW(it, lag), SHOW(it, last_contact_ms);
     SHOW(it, is_voter), SHOW(it, is_lost), SHOW(it, never_votes);
+    SHOW(it, snapshot_sent_bytes), SHOW(it, snapshot_total_bytes);
     show(" address=%s metadata=", it->address);
     show_bytes(it->metadata.data, it->metadata.len);
 }

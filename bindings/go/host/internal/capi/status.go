@@ -22,6 +22,8 @@ type Member struct {
 	Metadata     string
 	NeverVotes   bool
 	Health       string
+
+	SnapshotSentBytes, SnapshotTotalBytes uint64
 }
 
 var healthNames = map[C.raftcore_health]string{
@@ -47,6 +49,8 @@ type Status struct {
 	MachineVersion  uint32
 	FailedCommand   uint64
 	SkippedCommands []uint64
+
+	Saves, Restores, Persists uint64
 }
 
 // Status returns the state of the group.
@@ -68,6 +72,9 @@ func (g *Group) Status() (s Status, err error) {
 			MachineVersion:  uint32(state.machine_version),
 			FailedCommand:   uint64(state.failed_command),
 			SkippedCommands: ids(state.skipped_commands),
+			Saves:           uint64(state.saves),
+			Restores:        uint64(state.restores),
+			Persists:        uint64(state.persists),
 		}
 		for i := range int(state.members.count) {
 			m := (*C.raftcore_member)(unsafe.Add(unsafe.Pointer(state.members.items),
@@ -79,6 +86,9 @@ func (g *Group) Status() (s Status, err error) {
 				Metadata:    string(unsafe.Slice((*byte)(m.metadata.data), m.metadata.len)),
 				NeverVotes:  m.never_votes != 0,
 				Health:      healthNames[m.health],
+
+				SnapshotSentBytes:  uint64(m.snapshot_sent_bytes),
+				SnapshotTotalBytes: uint64(m.snapshot_total_bytes),
 			})
 		}
 		return status

@@ -26,7 +26,7 @@ impl Running {
     }
 
     /// Publishes the group's status, reusing the memory of an old status.
-    pub(super) fn publish_again(&self, context: &mut Context) {
+    pub(crate) fn publish_again(&self, context: &mut Context) {
         let members = context.out.take_spare_members();
         context.publish(self.status_in(members, context));
     }
@@ -46,6 +46,8 @@ impl Running {
             let link = context.peers.directory.link(route);
             let mut address = std::mem::take(&mut shown.address);
             member.address.as_deref().unwrap_or_default().clone_into(&mut address);
+            let (snapshot_sent_bytes, snapshot_total_bytes) =
+                context.snapshots.progress(self.tag.group, member.id).unwrap_or_default();
             *shown = MemberStatus {
                 host: member.host.0,
                 member: member.id.0,
@@ -57,6 +59,8 @@ impl Running {
                 never_votes: member.never_votes,
                 metadata: member.metadata.to_vec(),
                 health: self.is_leader().then(|| self.health_of(member, context)),
+                snapshot_sent_bytes,
+                snapshot_total_bytes,
             };
         }
         Status {
@@ -76,6 +80,9 @@ impl Running {
             is_resting: self.rest.is_resting(),
             machine_version: self.applied.state.machine_version,
             skipped_commands: self.skips.commands().to_vec(),
+            saves: self.work.saves,
+            restores: self.work.restores,
+            persists: self.work.persists,
             request_ids_ratio: self.request_ids_ratio(context),
             ..Status::default()
         }
