@@ -141,7 +141,7 @@ impl Watch {
 
 /// Whether a member has stopped because its database lacks the state of its stub.
 pub(crate) fn is_about_lost_state(reason: &str) -> bool {
-    reason.contains("`snapshots_on_demand`") && reason.contains("host-members.md")
+    reason.contains("`snapshots_on_demand`") && reason.contains("\"A lost database\"")
 }
 
 impl Simulator {
