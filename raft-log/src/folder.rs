@@ -323,7 +323,7 @@ impl State {
             let batch = self.next_address;
             let mut bytes = 0;
             record::put_entries(&mut self.pending, id, &entries, true, |record| {
-                group.put_moved(Run::new(record, batch));
+                group.put_moved(Run { origin: old.origin, ..Run::new(record, batch) });
                 bytes += record.bytes;
             });
             self.keep(id, entries, bytes);

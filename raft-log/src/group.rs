@@ -37,6 +37,9 @@ pub(crate) struct Run {
     pub(crate) bytes: u32,
     /// The part of `bytes` that is the entries' data.
     pub(crate) payload_bytes: u32,
+    /// The address before the `Run` was copied out of an old file, as far as this process knows.
+    /// It tells the age of the entries.
+    pub(crate) origin: u64,
 }
 
 impl Run {
@@ -46,7 +49,7 @@ impl Run {
         let RunRecord { first, term, count, offset, bytes } = *record;
         let address = batch + u64::from(offset);
         let payload_bytes = record.payload_bytes();
-        Self { first, term, count, address, len: bytes, bytes, payload_bytes }
+        Self { first, term, count, address, len: bytes, bytes, payload_bytes, origin: address }
     }
 
     /// The index after the last valid entry.
@@ -489,7 +492,16 @@ mod tests {
     use super::*;
 
     fn run(term: u64, first: u64, count: u32) -> Run {
-        Run { first, term, count, address: first, len: 0, bytes: 0, payload_bytes: 0 }
+        Run {
+            first,
+            term,
+            count,
+            address: first,
+            len: 0,
+            bytes: 0,
+            payload_bytes: 0,
+            origin: first,
+        }
     }
 
     #[test]

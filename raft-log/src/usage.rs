@@ -4,13 +4,14 @@
 //! needed for that snapshot, the disk would stay full forever. So `raftcore-host` configures the
 //! log to leave that space free. The public items of this module are intended for that crate.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use raftcore::{Index, Snapshot};
 
 use crate::error::{Error, ErrorKind};
 use crate::folder::{Folder, Shared, lock};
-use crate::group::Group;
+use crate::group::{Group, Run};
 use crate::sector::{self, SECTOR};
 use crate::storage::GroupStorage;
 use crate::writer::Writer;
@@ -41,6 +42,8 @@ pub struct GroupUsage {
     /// The size of the committed entries that the snapshot does not cover, in bytes. Uncommitted
     /// entries are left out: room that was kept for them could prevent their own commit.
     pub uncovered: u64,
+    /// Whether the group's periodic snapshots are stubs.
+    pub stores_stubs: bool,
 }
 
 impl Usage {
@@ -66,7 +69,7 @@ impl Usage {
 impl GroupUsage {
     fn new(id: u64, group: &Group) -> Self {
         let snapshot = group.snapshot.as_ref().map_or(0, |stored| stored.bytes);
-        let mut usage = Self { id, snapshot, ..Self::default() };
+        let mut usage = Self { id, snapshot, stores_stubs: group.stores_stubs, ..Self::default() };
         let end = group.snapshot_index().0 + 1;
         for run in group.runs.iter().take_while(|run| run.first <= group.hard_state.commit.0) {
             let sum = if run.end() <= end { &mut usage.covered } else { &mut usage.uncovered };
@@ -102,13 +105,10 @@ impl Shared {
             return Ok(());
         }
         let mut usage = self.usage();
-        let state = lock(&self.state);
-        let stores_stubs = |id| state.groups.get(&id).is_some_and(|group| group.stores_stubs);
-        for group in usage.groups.iter_mut().filter(|it| stores_stubs(it.id)) {
+        for group in usage.groups.iter_mut().filter(|it| it.stores_stubs) {
             group.uncovered = (group.snapshot + group.uncovered).min(self.options.segment_bytes);
             group.snapshot = 0;
         }
-        drop(state);
         let room = usage.snapshot_room();
         if usage.free_bytes.is_none_or(|free| free >= room + self.options.segment_bytes) {
             return Ok(());
@@ -152,6 +152,35 @@ impl Folder {
     #[must_use]
     pub fn usage(&self) -> Usage {
         self.shared.usage()
+    }
+
+    /// The groups with old entries that their snapshot covers, each with the last of these. An
+    /// entry is old unless it is among the newest `kept_bytes` of all groups. Entries grow old a
+    /// log file's size at a time.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn old_entries(&self, kept_bytes: u64) -> Vec<(u64, Index)> {
+        let state = lock(&self.shared.state);
+        let period = |run: &Run| run.origin / self.shared.options.segment_bytes;
+        let mut periods = BTreeMap::<u64, u64>::new();
+        for run in state.groups.values().flat_map(|group| &group.runs) {
+            *periods.entry(period(run)).or_default() += u64::from(run.bytes);
+        }
+        let mut kept = 0;
+        while kept < kept_bytes
+            && let Some((_, bytes)) = periods.pop_last()
+        {
+            kept += bytes;
+        }
+        let Some(&last_old_period) = periods.keys().next_back() else { return Vec::new() };
+        let last_old = |id: u64, group: &Group| {
+            let end = group.snapshot_index().0 + 1;
+            let covered = group.runs.iter().take_while(|run| run.end() <= end);
+            // After a restart, copied runs seem newer than their successors. So count the old ones.
+            let count = covered.filter(|run| period(run) <= last_old_period).count();
+            Some((id, Index(group.runs[count.checked_sub(1)?].end() - 1)))
+        };
+        state.groups.iter().filter_map(|(id, group)| last_old(*id, group)).collect()
     }
 
     /// The free disk space in bytes, if known. It includes the files that wait for their removal.

@@ -108,6 +108,7 @@ fn the_last_snapshot_is_no_backup_and_the_advised_local_backup_restores() {
 
     try_start(&mut site, 1).unwrap();
     site.until("backup 1 --local --to file");
+    site.expect(0, "snapshot 1");
     site.stop(1);
     site.expect(0, "backup 1 --last-snapshot --to whole");
     let mut restored = Site::new(1);
@@ -184,7 +185,7 @@ fn a_recovery_that_chose_a_host_without_its_database_is_repeated_from_the_other(
 fn without_any_database_the_host_with_a_whole_snapshot_is_the_survivor() {
     let mut site = with_stubs(2);
     site.stop(1);
-    site.until("backup 2 --local --to file");
+    site.until("snapshot 2");
     site.stop(2);
     for host in [1, 2] {
         fs::remove_file(site.folder.join(format!("{host}.db"))).unwrap();

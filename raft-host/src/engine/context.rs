@@ -17,7 +17,7 @@ use super::membership::orders::Orders;
 use super::outbox::Outbox;
 use super::peers::{Clocks, Peers};
 use super::queues::pages::Pages;
-use super::queues::permits::Permits;
+use super::queues::permits::{Deliveries, Permits};
 use super::snapshots::outgoing::Outgoing;
 use crate::engine::replay_file::ReplayFile;
 use crate::types::options::Options;
@@ -55,6 +55,7 @@ pub(crate) struct Context {
     /// The next field does the same for restoring a snapshot.
     pub(crate) saves: Permits,
     pub(crate) restores: Permits,
+    pub(crate) deliveries: Deliveries,
     /// Accounts for the memory of the committed entries that the groups have loaded to apply.
     pub(crate) pages: Pages,
     /// The groups that this host leads.
@@ -148,6 +149,7 @@ impl Context {
     /// Returns the permits of a group that does not run, unless one of its jobs still does. Such a
     /// job may be writing or restoring a snapshot.
     pub(crate) fn return_permits(&mut self, group: GroupId) {
+        self.deliveries.end(group, |_| true);
         if !self.out.has_jobs(group) {
             self.saves.end(group);
             self.restores.end(group);

@@ -49,6 +49,30 @@ fn a_snapshot_call_returns_only_after_the_damaged_snapshot_is_replaced() {
     }
 }
 
+/// No entry can be committed before the follower has the snapshot.
+#[test]
+fn a_leader_replaces_a_damaged_snapshot_that_its_only_follower_needs() {
+    let mut engines = Engines::founded(3);
+    engines.stop(3);
+    for command in ["a".repeat(1_200_000), "b".to_owned()] {
+        engines.write(1, &command);
+        let call = engines.ask(1, Ask::Snapshot);
+        engines.wait(call).unwrap();
+    }
+    engines.stop(2);
+    let disk = &engines.disks[&1];
+    let name = disk.list().unwrap().into_iter().find(|name| name.ends_with(".snapshot")).unwrap();
+    disk.flip_bit(&name, 1_200_000, 0);
+    let term = engines.status(1).term;
+    engines.start(3);
+    engines.run_until(|engines| engines.warnings(1).contains(WARNING));
+    let call = engines.ask(1, Ask::Snapshot);
+    engines.wait(call).unwrap();
+    engines.write(1, "c");
+    assert!(engines.status(1).term > term, "host 3 has a part of the old file");
+    assert!(engines.commands(3) == engines.commands(1));
+}
+
 #[test]
 fn repeated_snapshot_calls_rewrite_a_damaged_snapshot_only_once() {
     let mut engines = with_damage_on(2);

@@ -34,6 +34,8 @@ impl Group {
         // Only a job's result returns a permit, so a permit without a job would be lost for good.
         let has_permit = context.saves.is_running(id) || context.restores.is_running(id);
         assert!(!has_permit || context.out.has_jobs(id), "group {id} has a permit, but no job");
+        let delivers = context.deliveries.hosts(id).next().is_some();
+        assert!(!delivers || matches!(self.phase, Phase::Running(_)), "group {id} keeps a permit");
         match &self.phase {
             Phase::Running(running) => running.check(context),
             _ => assert!(!context.led.contains(&id), "group {id} counts as led, but does not run"),

@@ -14,6 +14,13 @@ use crate::engine::ids::{CallId, mix};
 const VISITS_PER_TURN: u64 = 256;
 
 impl Engine {
+    /// For tests: how many groups get ticks.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn ticked_groups(&self) -> usize {
+        self.groups.ticked_ids().len()
+    }
+
     /// For tests: checks the engine's state between two turns.
     ///
     /// # Panics

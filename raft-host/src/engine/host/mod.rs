@@ -221,6 +221,7 @@ impl Engine {
             snapshots: Default::default(),
             saves: Default::default(),
             restores: Default::default(),
+            deliveries: Default::default(),
             pages: Pages::new(options),
             led: BTreeSet::new(),
             is_closing: false,

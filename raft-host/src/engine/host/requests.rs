@@ -109,7 +109,7 @@ impl Engine {
                 let wanted = Confirmation { applied: indexes().0, asked: self.context.now() };
                 self.wait(call, Until::OthersHave(wanted))
             }
-            Ask::Snapshot => self.wait(call, Until::Saved(indexes().1)),
+            Ask::Snapshot => self.snapshot(call, indexes().1),
             Ask::SnapshotFor(slot) => self.snapshot_for(call, indexes().1, &slot),
             Ask::Upgrade => self.inquire(call, Purpose::Upgrade),
             Ask::CheckUpgrade => self.inquire(call, Purpose::CheckUpgrade),
@@ -148,6 +148,14 @@ impl Engine {
             self.context.warn(call.group, reason);
         }
         self.pass_on(call, |group, context| group.resign(term, context))
+    }
+
+    fn snapshot(&mut self, call: Call, index: Index) -> Result<(), Error> {
+        self.with_running(call.group, |group, _| {
+            group.keep_for_call(index);
+            Ok(())
+        });
+        self.wait(call, Until::Saved(index))
     }
 
     fn snapshot_for(&mut self, call: Call, index: Index, slot: &BackupSlot) -> Result<(), Error> {

@@ -1,14 +1,13 @@
 //! Frees disk space: measures the disk usage, and compacts or snapshots the groups that the
 //! policy selects.
 
-use raftcore::Storage;
+use raftcore::{Index, Storage};
 
 use super::Engine;
 use crate::engine::context::Context;
 use crate::engine::environment::Environment;
-use crate::engine::group::Running;
 use crate::engine::ids::GroupId;
-use crate::engine::space::policy::{self, Plan};
+use crate::engine::space::policy::{self, KeptFor, Plan};
 use crate::types::event::Event;
 
 /// The log keeps old log files for reuse. It deletes these spare files if it has hardly grown for
@@ -64,8 +63,9 @@ impl Engine {
             plan = self.measure(is_exhausted);
         }
         self.deadlines.free_spare_files = Some(self.context.after_timeouts(IDLE_ELECTION_TIMEOUTS));
-        for id in plan.to_compact {
-            if self.drop_covered_log(id, plan.keeps_for_members) && is_exhausted {
+        for (id, last) in self.context.disk.folder.old_entries(plan.kept_bytes) {
+            let id = GroupId(id);
+            if self.drop_old_entries(id, last, plan.kept_for) && is_exhausted {
                 self.with_running(id, |group, _| {
                     group.snapshots.on_room();
                     Ok(())
@@ -74,7 +74,11 @@ impl Engine {
         }
         if self.context.settings.options.snapshots_on_demand && self.context.disk.space.is_tight() {
             // A resting group may have a whole snapshot that a stub should replace.
-            self.groups.ids().into_iter().for_each(|id| _ = self.groups.touch(id));
+            for id in self.groups.ids() {
+                if self.groups.running(id).is_some_and(|group| group.snapshots.has_copy()) {
+                    self.groups.touch(id);
+                }
+            }
         }
         for id in plan.to_save {
             self.with_running(id, |group, _| {
@@ -95,15 +99,13 @@ impl Engine {
         plan
     }
 
-    /// Compacts a group's log up to its snapshot, even if the group is not running. Returns whether
-    /// that has dropped entries.
-    fn drop_covered_log(&mut self, id: GroupId, keeps_for_members: bool) -> bool {
+    /// Compacts a group's log up to `last`, even if the group is not running. Returns whether that
+    /// has dropped entries.
+    fn drop_old_entries(&mut self, id: GroupId, last: Index, kept_for: KeptFor) -> bool {
         let disk = &mut self.context.disk;
         let Ok(storage) = disk.folder.group(id.0) else { return false };
-        let Ok(snapshot) = storage.snapshot() else { return false };
-        let running = self.groups.running(id).filter(|_| keeps_for_members);
-        let needed = running.and_then(Running::needed_after).unwrap_or(snapshot.index());
-        let has_dropped = storage.compact(needed.min(snapshot.index())).is_ok();
+        let needed = self.groups.running(id).and_then(|group| group.needed_after(kept_for));
+        let has_dropped = storage.compact(needed.unwrap_or(last).min(last)).is_ok();
         if has_dropped {
             disk.request_sync();
             disk.space.on_freed();

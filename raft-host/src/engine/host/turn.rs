@@ -79,6 +79,7 @@ impl Engine {
         for permits in [&mut self.context.saves, &mut self.context.restores] {
             permits.call_next().iter().for_each(|id| _ = self.groups.touch(*id));
         }
+        self.context.deliveries.call_next().for_each(|id| _ = self.groups.touch(*id));
         while let Some(id) = self.context.pages.call_next(self.context.now()) {
             self.with_running(id, Running::take_page);
         }
@@ -130,6 +131,7 @@ impl Engine {
             || !self.to_open.is_empty()
             || context.pages.has_next(context.now())
             || context.saves.has_next()
+            || context.deliveries.has_next()
             || context.restores.has_next();
         if has_work {
             return Duration::ZERO;

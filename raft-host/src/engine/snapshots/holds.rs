@@ -3,6 +3,7 @@
 use raftcore::progress::State as ProgressState;
 use raftcore::{Index, PeerStatus, Status};
 
+use super::schedule::Growth;
 use crate::engine::ids::MemberId;
 
 #[derive(Debug, Default)]
@@ -14,27 +15,58 @@ pub(crate) struct Holds(Vec<Hold>);
 struct Hold {
     member: MemberId,
     from: Index,
-    /// The member's lag, in entries, measured each time the leader stores a new snapshot. `None`
-    /// until the first measurement after the snapshot transfer to this member has ended.
+    /// How many entries the member lacked at the last review, if there was one.
     lag: Option<u64>,
+    /// The least growth of the log between two reviews, and the growth since the last one.
+    interval: Growth,
+    growth: Growth,
 }
 
 impl Holds {
-    /// Called when a snapshot at `index` is stored. Returns the index after which entries are held.
-    pub(crate) fn on_stored(&mut self, index: Index, peers: &[PeerStatus]) -> Index {
+    /// Called when a snapshot at `index` is stored, which covers `growth` more of the log.
+    pub(super) fn review(
+        &mut self,
+        index: Index,
+        growth: Growth,
+        peers: &[PeerStatus],
+        caught_up: &[MemberId],
+    ) {
         self.0.retain_mut(|hold| {
             let Some(peer) = hold.member.progress_in(peers) else { return false };
             hold.from = peer.progress.match_index().max(hold.from);
             if matches!(peer.progress.state(), ProgressState::Snapshot { .. }) {
                 return true;
             }
-            // Keep retaining the log for this member only while its lag is shrinking. Retaining it
-            // for a member that never catches up would let the log grow without bound.
+            if caught_up.contains(&hold.member) {
+                return false;
+            }
+            hold.growth.entries += growth.entries;
+            hold.growth.bytes += growth.bytes;
+            if hold.growth.entries < hold.interval.entries
+                && hold.growth.bytes < hold.interval.bytes
+            {
+                return true;
+            }
+            // Keep retaining the log for this member only while it lacks nothing from before the
+            // last review, or its lag is shrinking. Retaining it for a member that never catches up
+            // would let the log grow without bound.
             let lag = index.since(hold.from.min(index));
+            let is_close = lag <= std::mem::take(&mut hold.growth).entries;
             let gains = hold.lag.replace(lag).is_none_or(|earlier| lag < earlier);
-            lag > 0 && gains && peer.progress.is_recent_active()
+            (is_close || gains) && peer.progress.is_recent_active()
         });
-        self.0.iter().map(|hold| hold.from).fold(index, Index::min)
+    }
+
+    pub(crate) fn has(&self, member: MemberId) -> bool {
+        self.0.iter().any(|hold| hold.member == member)
+    }
+
+    /// The index after which entries are kept for the members that were sent a snapshot.
+    pub(crate) fn held_after(&self, peers: &[PeerStatus]) -> Option<Index> {
+        let from = |hold: &Hold| {
+            Some(hold.member.progress_in(peers)?.progress.match_index().max(hold.from))
+        };
+        self.0.iter().filter_map(from).min()
     }
 
     /// Returns the index after which log entries must be kept, so that lagging members can catch
@@ -42,9 +74,6 @@ impl Holds {
     /// members that are in contact and need no snapshot.
     pub(crate) fn needed_after(&self, status: &Status) -> Option<Index> {
         let peers = &status.progress;
-        let from = |hold: &Hold| {
-            Some(hold.member.progress_in(peers)?.progress.match_index().max(hold.from))
-        };
         let progress = peers.iter().map(|peer| &peer.progress);
         let following = progress.filter(|it| match it.state() {
             // A member is probed after each new connection. If its next entry is already gone,
@@ -54,13 +83,13 @@ impl Holds {
             }
             state => matches!(state, ProgressState::Replicate { .. }),
         });
-        following.map(|it| it.match_index()).chain(self.0.iter().filter_map(from)).min()
+        following.map(|it| it.match_index()).chain(self.held_after(peers)).min()
     }
 
     /// Retains the log after `index` for a member that is being sent the snapshot at that index.
-    pub(crate) fn hold(&mut self, member: MemberId, index: Index) {
+    pub(super) fn hold(&mut self, member: MemberId, index: Index, interval: Growth) {
         self.release(member);
-        self.0.push(Hold { member, from: index, lag: None });
+        self.0.push(Hold { member, from: index, lag: None, interval, growth: Growth::default() });
     }
 
     /// Stops retaining log entries for this member to catch up.

@@ -4,10 +4,11 @@
 use std::mem::take;
 use std::time::Duration;
 
-use raftcore::Index;
+use raftcore::{Index, PeerStatus};
 
 use super::holds::Holds;
 use super::stagger::Stagger;
+use crate::engine::ids::MemberId;
 use crate::types::options::Options;
 
 /// The log's overhead per entry, in bytes.
@@ -58,9 +59,9 @@ pub(crate) struct Stored {
 
 /// Applied entries, and their size in the log.
 #[derive(Clone, Copy, Debug, Default)]
-struct Growth {
-    entries: u64,
-    bytes: u64,
+pub(crate) struct Growth {
+    pub(crate) entries: u64,
+    pub(crate) bytes: u64,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -94,6 +95,8 @@ pub(crate) struct Schedule {
     growth: Growth,
     /// Whether a newer snapshot was requested.
     is_wanted: bool,
+    /// The index of the last snapshot that a call of `snapshot` got, if the group stores stubs.
+    pub(crate) last_called: Index,
     pauses: Pauses,
     pub(crate) stagger: Stagger,
     pub(crate) holds: Holds,
@@ -111,6 +114,17 @@ impl Schedule {
 
     pub(crate) fn has_stub(&self) -> bool {
         self.stored.kind == Kind::Stub
+    }
+
+    /// Whether a whole snapshot is stored although a stub would do.
+    pub(crate) fn has_copy(&self) -> bool {
+        self.stores_stubs() && self.has_whole(Index(1))
+    }
+
+    /// Whether that copy goes as soon as it has served. A call of `snapshot` has no other purpose
+    /// than its copy, which therefore stays until a stub is due.
+    pub(crate) fn has_temporary_copy(&self) -> bool {
+        self.has_copy() && self.last() != self.last_called
     }
 
     pub(crate) fn stores_stubs(&self) -> bool {
@@ -247,15 +261,6 @@ impl Schedule {
         self.pauses.replace_after = now.max(self.pauses.replace_after).saturating_add(pause);
     }
 
-    /// Whether the stored snapshot is unreadable, no replacement is being written, and no entry has
-    /// been applied since the snapshot was taken. A replacement would then have the same index as
-    /// the unreadable snapshot.
-    pub(crate) fn lacks_entry_for_replacement(&self, applied: Index) -> bool {
-        // `on_failed` counts an entry, although a stub can begin without a new one.
-        let lacks_entry = self.growth.entries == 0 || self.stores_stubs() && applied == self.last();
-        self.is_unreadable() && lacks_entry && !self.is_writing()
-    }
-
     /// Whether a snapshot exists or is being written.
     pub(crate) const fn has_any(&self) -> bool {
         self.last().0 > 0 || self.is_writing()
@@ -286,9 +291,10 @@ impl Schedule {
     }
 
     /// Whether a new snapshot would be useful: entries were applied since the stored snapshot, or
-    /// the stored snapshot is unreadable, or it is a stub and the next one will be whole.
+    /// that is unreadable, or it is not of the periodic kind.
     fn has_news(&self) -> bool {
-        self.growth.entries > 0 || self.is_unreadable() || self.has_stub() && !self.stores_stubs()
+        let is_other_kind = if self.stores_stubs() { self.has_copy() } else { self.has_stub() };
+        self.growth.entries > 0 || self.is_unreadable() || is_other_kind
     }
 
     /// Records that the `persist` before a snapshot has begun.
@@ -300,15 +306,15 @@ impl Schedule {
     /// a copy of the state.
     pub(crate) fn on_writing(&mut self, kind: Kind, last_command: u64, is_frozen: bool) {
         self.stagger.pauses_nobody = is_frozen || self.stores_stubs();
-        let (covers, was_wanted) = (take(&mut self.growth), take(&mut self.is_wanted));
+        let covers = take(&mut self.growth);
+        let was_wanted = take(&mut self.is_wanted);
         self.saving = Saving::Writing { kind, last_command, covers, was_wanted };
     }
 
-    pub(crate) const fn on_failed(&mut self, retry_after: Duration) {
-        self.saving = Saving::Nothing;
+    pub(crate) fn on_failed(&mut self, retry_after: Duration) {
+        self.on_given_up();
         self.is_wanted = true;
         self.pauses.retry_after = retry_after;
-        self.growth.entries += 1;
     }
 
     /// Continues as if the last snapshot had never been begun.
@@ -330,20 +336,35 @@ impl Schedule {
         self.pauses.retry_after = Duration::ZERO;
     }
 
-    /// Records a newly stored snapshot.
-    pub(crate) fn on_stored(&mut self, index: Index, bytes: u64) {
-        if let Saving::Writing { kind, last_command, .. } = take(&mut self.saving) {
+    /// Records a newly stored snapshot. Returns the index after which entries are held for members.
+    pub(crate) fn on_stored(
+        &mut self,
+        index: Index,
+        bytes: u64,
+        peers: &[PeerStatus],
+        caught_up: &[MemberId],
+    ) -> Index {
+        if let Saving::Writing { kind, last_command, covers, .. } = take(&mut self.saving) {
             let last_command = Some(last_command);
             self.stored = Stored { index, bytes, kind, last_command };
             self.condition = Condition::Trusted;
+            self.holds.review(index, covers, peers, caught_up);
         }
+        self.holds.held_after(peers).unwrap_or(index)
+    }
+
+    /// Retains the log for a member that is being sent the snapshot at `index`. Stubs are frequent,
+    /// so the hold is reviewed only as often as whole snapshots would be taken.
+    pub(crate) fn hold_for(&mut self, member: MemberId, index: Index, options: &Options) {
+        let whole = Growth { entries: options.snapshot_entries, bytes: self.stored.bytes };
+        let interval = if self.stores_stubs() { whole } else { Growth::default() };
+        self.holds.hold(member, index, interval);
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::ids::MemberId;
 
     /// Stores the next snapshot that is due, and returns after how many entries it was.
     fn entries_until_due(schedule: &mut Schedule, options: &Options) -> u64 {
@@ -352,7 +373,7 @@ mod tests {
         }
         let entries = schedule.growth.entries;
         schedule.on_writing(Kind::Whole, 0, false);
-        schedule.on_stored(schedule.last().plus(entries), 0);
+        schedule.on_stored(schedule.last().plus(entries), 0, &[], &[]);
         entries
     }
 
@@ -377,14 +398,11 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_stub_does_not_count_as_a_later_entry() {
-        let mut schedule = Schedule { mode: Mode::Stubs, ..Schedule::default() };
-        schedule.stored.index = Index(7);
-        schedule.on_writing(Kind::Stub, 0, true);
+    fn a_failed_snapshot_leaves_the_growth_as_it_was() {
+        let mut schedule = Schedule::default();
+        schedule.on_applied(100);
+        schedule.on_writing(Kind::Whole, 0, true);
         schedule.on_failed(Duration::ZERO);
-        schedule.request_replacement(Duration::ZERO, Duration::ZERO);
-        assert!(schedule.lacks_entry_for_replacement(Index(7)));
-        schedule.on_applied(0);
-        assert!(!schedule.lacks_entry_for_replacement(Index(8)));
+        assert_eq!((schedule.growth.entries, schedule.growth.bytes), (1, 100 + ENTRY_BYTES));
     }
 }

@@ -21,11 +21,20 @@ pub(crate) struct Plan {
     pub(crate) limits: Limits,
     /// How many old files the log may keep for reuse.
     pub(crate) spare_files: usize,
-    /// The groups that drop the entries that their snapshot covers.
-    pub(crate) to_compact: Vec<GroupId>,
-    /// Whether they still keep the entries that a connected member lacks.
-    pub(crate) keeps_for_members: bool,
+    /// How much of the newest log stays, although snapshots cover it.
+    pub(crate) kept_bytes: u64,
+    pub(crate) kept_for: KeptFor,
     pub(crate) to_save: Vec<GroupId>,
+}
+
+/// The members for which a leader keeps older entries than `kept_bytes` allows.
+#[derive(Clone, Copy)]
+pub(crate) enum KeptFor {
+    /// Those that catch up from a snapshot.
+    Receivers,
+    /// All that are connected, because no other entries are kept.
+    Connected,
+    Nobody,
 }
 
 /// The part of a [`Plan`] that holds until the next measurement. Sizes are in bytes.
@@ -64,16 +73,16 @@ pub(crate) fn plan(
     let is_exhausted = has_failed || is_full;
     let is_tight = is_exhausted || free < ample;
 
-    // Entries that a snapshot covers let a slightly lagging member catch up without a transfer. The
-    // group with the most keeps them, and the others do while they have few.
-    let mut to_compact: Vec<_> = usage.groups.iter().filter(|group| group.covered > 0).collect();
-    if !is_tight {
-        to_compact.sort_by_key(|group| group.covered);
-        to_compact.pop();
-        if to_compact.iter().map(|group| group.covered).sum::<u64>() <= options.snapshot_bytes / 2 {
-            to_compact.clear();
-        }
-    }
+    // Entries that a snapshot covers let a member catch up without a transfer. All groups together
+    // keep two intervals between snapshots. A whole snapshot between stubs sets no interval.
+    let periodic = sum(|group| if group.stores_stubs { 0 } else { group.snapshot });
+    let (kept_bytes, kept_for) = if !is_tight {
+        (options.snapshot_bytes.max(periodic).saturating_mul(2), KeptFor::Receivers)
+    } else if !is_exhausted && free >= room + 2 * file {
+        (0, KeptFor::Connected)
+    } else {
+        (0, KeptFor::Nobody)
+    };
 
     // While compactions leave ample space, a snapshot gains only what it frees beyond its own size.
     let is_ample = !is_exhausted && after_compaction >= ample;
@@ -93,7 +102,6 @@ pub(crate) fn plan(
 
     // One snapshot frees about `snapshot_bytes` of entries, and padding can double their files.
     let freed_files = (options.snapshot_bytes / file.div_ceil(2)).min(MAX_SPARE_FILES - 1) + 1;
-    let ids = |groups: Vec<&GroupUsage>| groups.iter().map(|group| GroupId(group.id)).collect();
     Plan {
         limits: Limits {
             is_full,
@@ -105,8 +113,8 @@ pub(crate) fn plan(
             window_bytes: (free_without_log / 32).clamp(1, MAX_WINDOW_BYTES),
         },
         spare_files: if is_tight || usage.free_bytes.is_none() { 0 } else { freed_files as usize },
-        to_compact: ids(to_compact),
-        keeps_for_members: !is_exhausted && free >= room + 2 * file,
-        to_save: ids(to_save),
+        kept_bytes,
+        kept_for,
+        to_save: to_save.iter().map(|group| GroupId(group.id)).collect(),
     }
 }

@@ -2,16 +2,18 @@
 //! raft-cli/tests/it/on_demand.rs.
 
 mod disks;
+mod shards;
 
 use std::io::{self, Read, Write};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use raftcore_host::engine::{Ask, BackupSlot, CommandKind};
 use raftcore_host::{Answer, ApplyError, At, Event, Options, StateMachine, check_backup};
 use raftcore_log::Disk;
 
-use crate::engines::{Engines, TICK};
+use crate::engines::{CALL_TIMEOUT, Engines, TICK};
 use crate::pair::ELECTION_TIMEOUT;
 use crate::probe::{Controls, Probe};
 
@@ -161,6 +163,16 @@ fn a_whole_snapshot_stays_until_the_log_has_grown_by_its_size() {
 }
 
 #[test]
+fn a_snapshot_call_that_has_timed_out_succeeds_when_it_is_repeated() {
+    let mut engines = with_state(1);
+    engines.set_save_time(1, CALL_TIMEOUT * 5 / 4);
+    snapshot(&mut engines, 1).unwrap_err();
+    engines.run(CALL_TIMEOUT);
+    snapshot(&mut engines, 1).unwrap();
+    assert_eq!(engines.saves(1), 1);
+}
+
+#[test]
 fn a_follower_that_misses_almost_snapshot_bytes_needs_no_snapshot() {
     let mut engines = with_state(3);
     for _ in 0..5 {
@@ -188,6 +200,23 @@ fn a_backup_does_not_shorten_the_log_for_an_absent_follower() {
     assert_eq!(count(&engines, 1, "sent"), 0);
 }
 
+/// The guide's steps for a changed `apply` without a version.
+#[test]
+fn after_two_snapshot_calls_a_new_member_replays_no_command() {
+    let mut engines = Engines::founded_with(1, 1, on_demand);
+    engines.write(1, "old");
+    for _ in 0..2 {
+        let call = engines.ask(1, Ask::Verify);
+        engines.wait(call).unwrap();
+        snapshot(&mut engines, 1).unwrap();
+    }
+    engines.stop(1);
+    (1..=2).for_each(|host| engines.start(host));
+    engines.add_member(1, 2);
+    await_state(&mut engines, 2);
+    assert_eq!(engines.controls[&2].apply.passed(), 0);
+}
+
 #[test]
 fn a_new_member_gets_one_whole_snapshot_although_stubs_are_due_all_the_time() {
     let mut engines = with_state(1);
@@ -205,6 +234,82 @@ fn a_new_member_gets_one_whole_snapshot_although_stubs_are_due_all_the_time() {
     await_state(&mut engines, 2);
     assert_eq!((engines.saves(1), count(&engines, 1, "sent")), (1, 1));
     assert!(count(&engines, 2, STUB) > 0 && engines.saves(2) == 0);
+}
+
+#[test]
+fn a_stub_replaces_the_snapshot_of_a_backup_in_a_resting_group() {
+    for opens in [true, false] {
+        let mut engines = with_state(3);
+        let slot = BackupSlot::default();
+        let call = engines.ask(2, Ask::SnapshotFor(slot.clone()));
+        engines.wait(call).unwrap();
+        engines.run(20 * ELECTION_TIMEOUT);
+        assert!(engines.disks[&2].used() > STATE);
+        if opens {
+            let call = engines.ask(2, Ask::OpenSnapshot(slot.clone()));
+            engines.wait(call).unwrap();
+            engines.run(TICK);
+            slot.write(&mut io::sink()).unwrap();
+        }
+        drop(slot);
+        engines.run(2 * TICK);
+        assert!(engines.disks[&2].used() < STATE / 4);
+        assert_eq!(engines.sides[&2].engine.ticked_groups(), 0);
+    }
+}
+
+/// Adds a member that applies five times as fast as the commands arrive. During its restore, the
+/// log grows by `backlog`. Returns when it has caught up.
+fn join_under_load(backlog: u64) -> Engines {
+    const WRITE_TIME: Duration = Duration::from_millis(50);
+    let mut engines = with_state(1);
+    engines.start(2);
+    let writes = (backlog / ROW_BYTES) as u32;
+    engines.set_restore_time(2, WRITE_TIME * writes);
+    engines.add_member(1, 2);
+    engines.run_until(|engines| engines.controls[&2].restore.passed() == 1);
+    engines.set_apply_time(2, WRITE_TIME / 5);
+    for _ in 0..writes * 3 / 2 {
+        engines.propose(1, &row());
+        engines.run(WRITE_TIME);
+    }
+    assert!(engines.status(2).is_ready);
+    assert_eq!(count(&engines, 2, "received"), 1);
+    engines
+}
+
+#[test]
+fn a_new_member_accepts_a_backlog_of_its_snapshots_size_after_its_stub() {
+    let engines = join_under_load(STATE / 2);
+    assert!(!engines.warnings(2).contains("too slow"), "{}", engines.warnings(2));
+}
+
+#[test]
+fn the_leader_keeps_the_entries_of_a_new_member_that_pauses_for_its_backlog() {
+    let mut engines = join_under_load(2 * STATE);
+    assert!(engines.warnings(2).contains("too slow"));
+    overwrite(&mut engines, 4 * SNAPSHOT_BYTES);
+    assert!(engines.disks[&1].used() < STATE / 2, "{}", engines.disks[&1].used());
+}
+
+#[test]
+fn the_log_stays_bounded_for_a_new_member_that_never_catches_up() {
+    for is_dead in [true, false] {
+        let mut engines = with_state(1);
+        engines.start(2);
+        engines.add_member(1, 2);
+        engines.set_restore_time(2, 2 * ELECTION_TIMEOUT);
+        engines.run_until(|engines| engines.controls[&2].restore.passed() == 1);
+        engines.set_apply_time(2, 1000 * ELECTION_TIMEOUT);
+        if is_dead {
+            engines.stop(2);
+        }
+        for _ in 0..6 * STATE / SNAPSHOT_BYTES {
+            overwrite(&mut engines, SNAPSHOT_BYTES);
+            engines.run(TICK);
+            assert!(engines.disks[&1].used() < 4 * STATE, "{}", engines.disks[&1].used());
+        }
+    }
 }
 
 #[test]

@@ -64,11 +64,14 @@ impl Running {
     /// receiver is merely a learner earlier than the log says, which changes no quorum. Nobody else
     /// is added: a host may be removed before it joins, and then no entry would take it out again.
     pub(super) fn offered_to(&self, member: NodeId, mut snapshot: Snapshot) -> Snapshot {
-        let configuration = &mut snapshot.conf_state;
-        if self.was_restored && *configuration == ConfState::with_voters([self.own.0]) {
-            configuration.learners.push(MemberId::from(member).0);
+        if self.is_restored(&snapshot) {
+            snapshot.conf_state.learners.push(MemberId::from(member).0);
         }
         snapshot
+    }
+
+    pub(super) fn is_restored(&self, snapshot: &Snapshot) -> bool {
+        self.was_restored && snapshot.conf_state == ConfState::with_voters([self.own.0])
     }
 
     pub(super) fn warn_of_awaited_hosts(&self, context: &mut Context) {

@@ -26,6 +26,9 @@ pub(super) struct Backlog {
     /// previous tick are still unapplied.
     pub(super) is_late: bool,
     pub(super) is_too_long: bool,
+    /// The size of the restored snapshot, until the member has caught up. It stays in the limit,
+    /// even if a stub has replaced that snapshot.
+    pub(super) restored_bytes: u64,
 }
 
 impl Backlog {
@@ -62,7 +65,11 @@ impl Running {
         }
         let commit = self.backlog.commit;
         self.backlog.commit = self.commit();
+        if self.health.keeps_up() && !self.work.is_restoring {
+            self.backlog.restored_bytes = 0;
+        }
         let limit = self.snapshots.interval_bytes(&context.settings.options);
+        let limit = limit.max(self.backlog.restored_bytes);
         let limit = limit.saturating_mul(if self.work.is_restoring { RESTORE_FACTOR } else { 1 });
         let limit = limit.min(context.disk.space.limits.backlog_bytes);
         self.backlog.has_commit_advanced = self.backlog.commit > commit;

@@ -8,8 +8,8 @@ use super::Running;
 use super::snapshots::retry_pause;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
-use crate::engine::formats::command::CommandKind;
 use crate::engine::jobs::Work;
+use crate::engine::snapshots::next::Next;
 
 /// A snapshot up to this size is read synchronously, which is cheaper than a background job.
 const SMALL_BYTES: u64 = 64 << 10;
@@ -66,22 +66,15 @@ impl Running {
                 "the snapshot cannot be read, and is made again from the current state: {failure}"
             );
             self.warn(context, reason);
-            self.propose_later_entry(context);
         }
     }
 
-    /// Whether this member must apply a new log entry before it replaces its unreadable snapshot
-    /// file. Only a leader must, because it may have sent part of the old file to a follower. If
-    /// the new file had the same term, last index and size, the transfer would resume and mix the
-    /// two files. Applying an entry first gives the new file a different last index. A follower
-    /// sends no snapshots, so it can replace its file at once, even if the group has no quorum.
-    pub(super) fn awaits_later_entry(&self) -> bool {
-        self.snapshots.lacks_entry_for_replacement(self.applied_index()) && self.is_leader()
-    }
-
-    pub(super) fn propose_later_entry(&mut self, context: &Context) {
-        if self.awaits_later_entry() && !self.calls.proposals.has(CommandKind::Register) {
-            self.propose_registration(context);
+    /// Begins a new term if this leader cannot replace its unreadable snapshot in the current one.
+    pub(super) fn renew_term_for_snapshot(&mut self, context: &mut Context) -> Result<(), Failure> {
+        if !self.snapshots.is_unreadable() || self.next_snapshot(context) != Next::NewTerm {
+            return Ok(());
         }
+        self.wake(context);
+        self.renew_term(context)
     }
 }

@@ -182,14 +182,19 @@ impl Running {
                 }
             }
         } else if plan.reason == Reason::Resigned && self.is_leader() {
-            // Allow blocking disk reads: a candidate reads its unapplied entries, which may be only
-            // on disk.
-            self.node.storage().may_wait.set(true);
-            self.try_campaign(Node::renew_term, context)?;
+            self.renew_term(context)?;
         } else {
             self.drop_plan();
         }
         Ok(())
+    }
+
+    /// Steps down, and campaigns at once.
+    pub(super) fn renew_term(&mut self, context: &mut Context) -> Result<(), Failure> {
+        // Allow blocking disk reads: a candidate reads its unapplied entries, which may be only on
+        // disk.
+        self.node.storage().may_wait.set(true);
+        self.try_campaign(Node::renew_term, context)
     }
 
     fn drop_plan(&mut self) {
@@ -256,6 +261,9 @@ impl Running {
                 if is_healthy { !self.can_commit(context) } else { self.has_space(context) };
             may_help.then_some(())?;
         }
+        if matches!(reason, Reason::Balance(_) | Reason::Return) && self.is_transferring(context) {
+            return None;
+        }
         let commit = self.planned().map_or(Index::ZERO, |plan| plan.commit);
         let ranked = self.voters().filter(|voter| voter.id != self.own).filter_map(|voter| {
             let seen = self.observe(voter, context);
@@ -305,9 +313,12 @@ impl Running {
     }
 
     /// On the leader: the other healthy voters that can win, and whose removal is not pending.
+    /// There are none during a snapshot transfer, which the next leader would begin again.
     pub(crate) fn successors(&self, context: &Context) -> impl Iterator<Item = &Member> {
-        self.voters().filter(|voter| {
-            voter.id != self.own
+        let is_transferring = self.is_transferring(context);
+        self.voters().filter(move |voter| {
+            !is_transferring
+                && voter.id != self.own
                 && voter.leaving.is_none()
                 && self.health_of(voter, context) == Health::Healthy
                 && self.may_win(voter, context)

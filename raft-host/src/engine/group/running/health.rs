@@ -200,7 +200,7 @@ impl Running {
         }
     }
 
-    fn send_health_report(&mut self, context: &mut Context) {
+    pub(super) fn send_health_report(&mut self, context: &mut Context) {
         self.health.reported = self.health_report(context);
         self.health.is_report_due = false;
         self.tell_leader(self.health.reported, context);
@@ -245,9 +245,10 @@ impl Running {
         if health_report.has_ended {
             contact.missed_heartbeats = u32::MAX;
         }
-        if health_report.has_backlog {
+        if health_report.has_backlog && !self.snapshots.stores_stubs() {
             // Stop retaining log entries for a member whose state machine is too slow. The member
-            // may never catch up, and the log would grow without bound.
+            // may never catch up, and the log would grow without bound. Behind a stub, the hold
+            // stands for the log since the previous whole snapshot, and ends at its review.
             self.snapshots.holds.release(id);
         }
     }

@@ -9,6 +9,7 @@ use raftcore::{ConfChange, ConfChangeOutcome, Index, PeerStatus, Status};
 use super::Running;
 use super::hand_over::{HandOver, Reason};
 use super::health::Contact;
+use super::transfers::Transfers;
 use crate::engine::commands::clock;
 use crate::engine::context::Context;
 use crate::engine::formats::command::{self, CommandKind, Origin, PartWriter};
@@ -49,10 +50,7 @@ pub(super) struct Leadership {
     /// it has been first.
     removal: Option<(MemberId, Duration)>,
     pub(super) invitations: Invitations,
-    /// The members for which the node has requested a snapshot, until their transfer begins.
-    pub(super) awaiting_snapshot: Vec<MemberId>,
-    /// The index of the last snapshot whose transfer has begun in this term.
-    pub(super) sent_snapshot: Index,
+    pub(super) transfers: Transfers,
     pub(super) hand_over: HandOver,
     /// The cached time on which a majority of the voters' clocks agree. It is stored as an offset
     /// from this host's monotonic clock.

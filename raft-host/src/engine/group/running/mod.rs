@@ -20,7 +20,8 @@
 //! | `hand_over` | when a leader transfers leadership, and to whom |
 //! | `failover` | replacing a leader whose process has ended |
 //! | `rejoin` | taking a new Raft node id after being removed and added again while unreachable |
-//! | `snapshots` | saving, restoring and sending the state |
+//! | `snapshots` | saving and restoring the state |
+//! | `transfers` | sending the state to members |
 //! | `on_demand` | who needs a whole snapshot, if the group stores stubs |
 //! | `damage` | checking the stored snapshot, and replacing an unreadable one |
 //! | `health` | a member's own health, and the leader's view of all members |
@@ -58,6 +59,7 @@ mod report;
 mod snapshots;
 mod start;
 mod tick;
+mod transfers;
 mod turn;
 mod verdicts;
 

@@ -13,7 +13,7 @@ use crate::engine::ids::MemberId;
 use crate::engine::rules::waits::Until;
 use crate::engine::snapshots::next::Facts;
 use crate::engine::snapshots::schedule::Kind;
-use crate::engine::state::applied::configuration_of;
+use crate::engine::state::members::Member;
 
 /// How often the pause between two whole snapshots for members can double.
 const MAX_DOUBLINGS: u32 = 6;
@@ -22,6 +22,8 @@ const MAX_DOUBLINGS: u32 = 6;
 pub(super) struct OnDemand {
     /// The backups that have not opened a snapshot yet, each with the entry that it must cover.
     backups: Vec<(Index, IsWaiting)>,
+    /// The entry that a call of `snapshot` wants covered, until that has succeeded or failed.
+    pub(super) called_for: Option<Index>,
     /// How many whole snapshots were attempted for members since `end_pause`.
     attempts: u32,
     /// The earliest time for the next of those attempts.
@@ -33,6 +35,10 @@ impl OnDemand {
     pub(super) const fn end_pause(&mut self) {
         self.attempts = 0;
         self.retry_after = Duration::ZERO;
+    }
+
+    pub(super) fn pauses(&self, context: &Context) -> bool {
+        context.now() < self.retry_after
     }
 }
 
@@ -60,18 +66,24 @@ impl Running {
         Facts {
             is_needed: self.is_whole_needed(context),
             is_awaited: self.is_stored_awaited(context),
+            is_undelivered: self.snapshots.has_temporary_copy() && self.is_undelivered(),
             lacks_room: space.is_tight() || !space.has_room_for(room) || self.lacks_room(context),
             ..facts
         }
     }
 
+    /// The members in need for whose hosts this group has a permit.
+    pub(super) fn members_in_turn(&self, context: &Context) -> impl Iterator<Item = MemberId> {
+        let in_need = self.members_in_need(context);
+        in_need.filter(|it| context.deliveries.is_running(self.tag.group, it.host)).map(|it| it.id)
+    }
+
     /// Whether a call or a member waits for a snapshot, and cannot use the stored one.
     fn is_whole_needed(&self, context: &Context) -> bool {
-        let is_unserved =
-            |until: &Until| matches!(until, Until::Saved(at) if !self.snapshots.has_whole(*at));
-        self.calls.waits.any(is_unserved)
-            || context.now() >= self.on_demand.retry_after
-                && self.members_in_need(context).any(|member| !self.is_stored_for(member))
+        let lacks = |index: &Index| !self.snapshots.has_whole(*index);
+        self.calls.waits.any(|until| matches!(until, Until::Saved(index) if lacks(index)))
+            || !self.on_demand.pauses(context)
+                && self.members_in_turn(context).any(|member| !self.is_stored_for(member))
     }
 
     /// Whether a call, a backup or a member can use the stored snapshot, and has not opened it yet.
@@ -79,41 +91,41 @@ impl Running {
         let covers = |index: &Index| self.snapshots.has_whole(*index);
         self.calls.waits.any(|until| matches!(until, Until::Saved(index) if covers(index)))
             || self.on_demand.backups.iter().any(|(at, is_waiting)| is_waiting() && covers(at))
-            || self.members_in_need(context).any(|member| self.is_stored_for(member))
-            || self.may_resume_transfer()
+            || self.members_in_turn(context).any(|member| self.is_stored_for(member))
     }
 
-    /// Whether a transfer could resume with another file for the same index and term, and so mix
-    /// the two. That needs a snapshot of which a member may have a part, and no entry since.
-    fn may_resume_transfer(&self) -> bool {
-        let applied = self.applied_index();
-        self.leadership.as_ref().is_some_and(|it| it.sent_snapshot == applied)
-            && self.members().iter().any(|it| self.match_index(it.id) < applied)
+    /// Whether a member lacks the stored snapshot, and has begun to receive it. A restored one also
+    /// waits for the members whose turn has not come, because it takes no additional room.
+    fn is_undelivered(&self) -> bool {
+        let last = self.snapshots.last();
+        let lacks_it =
+            |member: &Member| member.id != self.own && self.match_index(member.id) < last;
+        if self.storage.snapshot().is_ok_and(|it| self.is_restored(&it)) {
+            let may_lead = self.is_leader() || self.leader().is_none();
+            return may_lead && self.members().iter().any(lacks_it);
+        }
+        self.receivers().any(|(member, index)| index == last && lacks_it(member))
     }
 
-    /// On the leader: the connected members for which a transfer was ordered and has not begun.
-    fn members_in_need(&self, context: &Context) -> impl Iterator<Item = MemberId> {
-        let is_in_need = |id: &MemberId| {
-            let seen = self.members().get(*id).map(|member| self.observe(member, context));
-            seen.is_some_and(|seen| seen.is_host_live && seen.is_running)
-                && self.storage.first_index().is_ok_and(|it| self.match_index(*id).next() < it)
-        };
-        self.leadership.iter().flat_map(|it| &it.awaiting_snapshot).copied().filter(is_in_need)
+    /// Keeps the snapshot that covers `index` until a stub is due, even if the call times out.
+    pub(crate) fn keep_for_call(&mut self, index: Index) {
+        self.on_demand.called_for = Some(index);
+        self.note_snapshot_call();
     }
 
-    /// Whether the stored snapshot can be sent to `member`.
-    fn is_stored_for(&self, member: MemberId) -> bool {
-        let stored = self.storage.snapshot().ok().filter(|it| self.snapshots.has_whole(it.index()));
-        let stored = stored.zip(member.node()).map(|(it, node)| self.offered_to(node, it));
-        let configuration = stored.and_then(|it| configuration_of(&it.conf_state).ok());
-        configuration.zip(member.node()).is_some_and(|(it, node)| it.contains(node))
-    }
-
-    /// Records whether a member waits for the start of a transfer.
-    pub(super) fn set_awaits_snapshot(&mut self, member: MemberId, awaits: bool) {
-        if let Some(leadership) = &mut self.leadership {
-            leadership.awaiting_snapshot.retain(|it| *it != member);
-            leadership.awaiting_snapshot.extend(awaits.then_some(member));
+    /// Notes that the stored snapshot answers a call of `snapshot`, if it does. Two such calls drop
+    /// the entries before the first, as they do without stubs. A release that changes `apply`
+    /// relies on that, so that no new member replays them.
+    pub(super) fn note_snapshot_call(&mut self) {
+        let answers = |index: &mut Index| self.snapshots.has_whole(*index);
+        if self.on_demand.called_for.take_if(answers).is_some()
+            && self.snapshots.has_temporary_copy()
+        {
+            let last = self.snapshots.last();
+            let previous = std::mem::replace(&mut self.snapshots.last_called, last);
+            let held = self.snapshots.holds.held_after(&self.node.status().progress);
+            // Ignore a compaction error: there may be nothing to compact.
+            let _ = self.storage.compact(held.unwrap_or(previous).min(previous));
         }
     }
 

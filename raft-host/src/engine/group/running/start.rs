@@ -189,7 +189,7 @@ impl Running {
         let is_stub = reader.and_then(|mut it| prefix::is_stub(&mut it).ok());
         let is_stub = is_stub.unwrap_or(may_have_stub && !snapshot.is_empty());
         let kind = if is_stub { Kind::Stub } else { Kind::Whole };
-        let stored = Stored { index: snapshot.index(), bytes, kind, last_command: None };
+        let stored = Stored { index: snapshot.index(), bytes, kind, ..Stored::default() };
         self.snapshots.on_loaded(stored, entries, payload_bytes);
         self.set_deadline(self.machine.as_ref().and_then(|machine| machine.deadline));
         self.clock.observe(state.time, context.now());
