@@ -151,6 +151,12 @@ class SmallRun(InAFolder):
         self.assertRegex(printed, r"peak descriptors in the host's folder \| [1-9]")
         self.assert_nothing_is_left()
 
+    def test_many_groups_meet_their_goals(self) -> None:
+        command = [str(HERE / "large_shards.py"), "0.064", *self.command[2:]]
+        printed = subprocess.check_output(command, text=True, timeout=2 * PATIENCE_SECONDS)
+        self.assertRegex(printed, r"snapshots received \| 0 \| [1-9]\d* \| 0 \| [1-9]")
+        self.assert_nothing_is_left()
+
     def test_an_interrupted_run_leaves_nothing(self) -> None:
         # At this rate, the run cannot end before the signal.
         log = Path(self.enterContext(TemporaryDirectory())) / "stderr"
