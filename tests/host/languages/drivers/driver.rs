@@ -291,9 +291,6 @@ impl Slot {
         let host = &self.host;
         match (call, &self.session) {
             ("close", _) => self.host.try_close().map(none),
-            ("address", _) => Ok(self.host.address().to_owned()),
-            ("metrics", _) => Ok(self.host.metrics().to_string()),
-            ("metric_values", _) => Ok(show_metrics(&self.host.metrics())),
             ("status", _) => Ok(show_status(group.status())),
             ("member", _) => {
                 let members = group.status().members;
@@ -315,9 +312,6 @@ impl Slot {
             ("close_group", _) => call!(group.close / close_async()).map(none),
             ("delete", _) => call!(group.delete / delete_async()).map(none),
             ("delete_group", _) => call!(host.delete_group / delete_group_async(at(0))).map(none),
-            ("stored_groups", _) => {
-                Ok(Vec::from_iter(host.stored_groups().into_iter().map(decimal)).join(","))
-            }
             ("propose_once", _) => {
                 call!(group.propose_once / propose_once_async(words[0], words[1])).map(text)
             }
@@ -373,8 +367,21 @@ impl Slot {
             ("session_repeat", Some(session)) => {
                 call!(session.repeat / repeat_async(at(0), words[1])).map(text)
             }
-            _ => panic!("no call {call}"),
+            _ => Ok(show_host(host, call)),
         }
+    }
+}
+
+/// The calls that only look at the host.
+fn show_host(host: &Host, call: &str) -> String {
+    match call {
+        "address" => host.address().to_owned(),
+        "metrics" => host.metrics().to_string(),
+        "metric_values" => show_metrics(&host.metrics()),
+        "stored_groups" => {
+            Vec::from_iter(host.stored_groups().iter().map(u64::to_string)).join(",")
+        }
+        _ => panic!("no call {call}"),
     }
 }
 
