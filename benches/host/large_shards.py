@@ -56,7 +56,8 @@ must return every value.
 
 The table has the peak growth of each host's folder, as a fraction of the state. No folder but the
 restored one may grow by more than {most:g}. The space is sampled every {sample:g} s, and includes
-deleted files that are still open. It does not include the databases and the backup."""
+deleted files that are still open. It does not include the databases and the backup. The times
+have no goal, and the machine need not be idle."""
 
 
 @dataclass
