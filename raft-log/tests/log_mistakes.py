@@ -65,7 +65,9 @@ MISTAKES = [
      "group.rs", "let program = self.program.iter();",
      "let program = self.program.iter().take(0);"),
     ("idle groups prevent freeing old files", "groups::old_files_are_freed_despite",
-     "folder.rs", "group.put_moved(Run::new(record, batch));", ""),
+     "folder.rs", "group.put_moved(Run { origin: old.origin, ..Run::new(record, batch) });", ""),
+    ("copied entries count as new", "groups::copied_entries_keep", "folder.rs",
+     "Run { origin: old.origin, ..Run::new(record, batch) }", "Run::new(record, batch)"),
     ("some entries lose their disk location when copied ranges "
      "overlap", "every_entry_keeps_a_disk",
      "group.rs", "self.runs.partition_point(|other| other.end() <= run.end());", "start;"),

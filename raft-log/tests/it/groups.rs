@@ -10,7 +10,7 @@ use raftcore::{
 };
 use raftcore_log::{Disk, ErrorKind, Folder, GroupStorage, SimDisk};
 
-use crate::support::{Group, entry, open, small_options};
+use crate::support::{Group, compact_all, entry, fill_files, open, small_options};
 
 fn ready(entries: impl IntoIterator<Item = (u64, u64)>) -> Ready {
     let data = |index: u64| vec![index as u8; 100];
@@ -269,6 +269,24 @@ fn one_sync_makes_the_readies_of_many_groups_durable() {
     for storage in groups {
         assert_eq!(Group::read(&copy.group(storage.id()).unwrap()), Group::read(&storage));
     }
+}
+
+#[test]
+fn copied_entries_keep_their_age() {
+    let folder = open(&SimDisk::new(1)).unwrap();
+    let [older, newer, busy] =
+        [1, 2, 3].map(|id| folder.create_group(id, ConfState::with_voters([1])).unwrap());
+    for idle in [&older, &newer] {
+        idle.persist(&ready([(1, 1)])).unwrap();
+        idle.create_snapshot(Index(1), None, "state").unwrap();
+        fill_files(&busy, 3);
+    }
+    compact_all(&busy);
+    folder.sync().unwrap();
+    assert!(folder.metrics().segments < 4, "the entries were not copied");
+    assert_eq!(folder.old_entries(0), [(1, Index(1)), (2, Index(1))]);
+    assert_eq!(folder.old_entries(1), [(1, Index(1))]);
+    assert_eq!(folder.old_entries(1000), []);
 }
 
 #[test]

@@ -139,26 +139,6 @@ fn a_member_that_misses_snapshot_bytes_over_many_groups_needs_no_snapshot() {
     }
 }
 
-/// Each sync pads the log, which therefore copies old entries to its end.
-#[test]
-fn copied_entries_do_not_displace_newer_ones() {
-    let mut shards = Shards::new(3, 4, |options| {
-        on_demand(options);
-        options.snapshot_bytes = 128 * KIB;
-        options.log.segment_bytes = 64 * KIB;
-    });
-    let command = format!("forget:{}", "y".repeat(89));
-    for round in 0..5 {
-        shards.engines.stop(3);
-        for _ in 0..900 {
-            write_in(&mut shards.engines, 1 + round / 2, &command).unwrap();
-        }
-        shards.start(3);
-        shards.wait_until_ready(3);
-        assert_eq!(count(&shards.engines, 3, "received"), 0, "in round {round}");
-    }
-}
-
 #[test]
 fn a_join_copies_two_groups_of_each_leader_at_a_time_and_leaves_no_copy() {
     for leaders in [1, 3] {
