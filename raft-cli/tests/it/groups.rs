@@ -155,3 +155,18 @@ fn a_running_group_is_refused_and_a_stopped_closed_or_failed_one_is_deleted() {
     site.expect(0, "alive 1");
     site.until("ready 1 --wait");
 }
+
+#[test]
+fn a_deleted_group_is_restored_beside_the_others() {
+    let mut site = Site::started(2);
+    [1, 2].into_iter().for_each(|group| site.write(1, group, "a"));
+    site.expect(0, "backup 1 --group 2 --to file");
+    [1, 2].into_iter().for_each(|group| site.write(1, group, "b"));
+    let restore = format!("restore 1 --from file --id 1 --member 1={} --yes", site.address(1));
+    site.stop(1);
+    site.expect(1, &restore);
+    site.expect(0, "groups delete 1 --group 2 --yes");
+    site.expect(0, &restore);
+    site.start(1);
+    assert_eq!([1, 2].map(|group| site.read(1, group)), ["ab", "a"]);
+}

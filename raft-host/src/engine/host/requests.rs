@@ -329,8 +329,8 @@ impl Engine {
     fn delete_group(&mut self, call: Call, env: &mut dyn Environment) -> Result<(), Error> {
         if self.groups.get(call.group).is_some_and(|group| !group.has_ended()) {
             return Err(Error::misuse(format!(
-                "group {} runs or waits on this host: first remove the host from the group, or \
-                 close the group or the host",
+                "group {} runs or waits on this host: close the group or the host, or remove a \
+                 running member from its group",
                 call.group
             )));
         }
