@@ -506,6 +506,8 @@ MISTAKES = [
      ""),
     ("a copy stays after it has served", "on_demand::a_stub_replaces", "snapshots/next.rs",
      "is_in_the_way || has_served", "is_in_the_way || has_served && false"),
+    ("a busy group displaces the few entries of quiet ones", "on_demand::shards::a_busy_group",
+     "space/policy.rs", "small_bytes: if is_tight {", "small_bytes: if is_tight || true {"),
     ("many groups keep too little log for an absent member",
      "on_demand::shards::a_member_that_misses", "space/policy.rs",
      "max(periodic).saturating_mul(2)", "max(periodic) / 2"),

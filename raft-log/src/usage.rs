@@ -156,10 +156,10 @@ impl Folder {
 
     /// The groups with old entries that their snapshot covers, each with the last of these. An
     /// entry is old unless it is among the newest `kept_bytes` of all groups. Entries grow old a
-    /// log file's size at a time.
+    /// log file's size at a time. A group with at most `small_bytes` of covered entries has none.
     #[doc(hidden)]
     #[must_use]
-    pub fn old_entries(&self, kept_bytes: u64) -> Vec<(u64, Index)> {
+    pub fn old_entries(&self, kept_bytes: u64, small_bytes: u64) -> Vec<(u64, Index)> {
         let state = lock(&self.shared.state);
         let period = |run: &Run| run.origin / self.shared.options.segment_bytes;
         let mut periods = BTreeMap::<u64, u64>::new();
@@ -176,6 +176,9 @@ impl Folder {
         let last_old = |id: u64, group: &Group| {
             let end = group.snapshot_index().0 + 1;
             let covered = group.runs.iter().take_while(|run| run.end() <= end);
+            if covered.clone().map(|run| u64::from(run.bytes)).sum::<u64>() <= small_bytes {
+                return None;
+            }
             // After a restart, copied runs seem newer than their successors. So count the old ones.
             let count = covered.filter(|run| period(run) <= last_old_period).count();
             Some((id, Index(group.runs[count.checked_sub(1)?].end() - 1)))

@@ -284,9 +284,9 @@ fn copied_entries_keep_their_age() {
     compact_all(&busy);
     folder.sync().unwrap();
     assert!(folder.metrics().segments < 4, "the entries were not copied");
-    assert_eq!(folder.old_entries(0), [(1, Index(1)), (2, Index(1))]);
-    assert_eq!(folder.old_entries(1), [(1, Index(1))]);
-    assert_eq!(folder.old_entries(1000), []);
+    assert_eq!(folder.old_entries(0, 0), [(1, Index(1)), (2, Index(1))]);
+    assert_eq!(folder.old_entries(1, 0), [(1, Index(1))]);
+    assert_eq!(folder.old_entries(1000, 0), []);
 }
 
 #[test]

@@ -63,7 +63,7 @@ impl Engine {
             plan = self.measure(is_exhausted);
         }
         self.deadlines.free_spare_files = Some(self.context.after_timeouts(IDLE_ELECTION_TIMEOUTS));
-        for (id, last) in self.context.disk.folder.old_entries(plan.kept_bytes) {
+        for (id, last) in self.context.disk.folder.old_entries(plan.kept_bytes, plan.small_bytes) {
             let id = GroupId(id);
             if self.drop_old_entries(id, last, plan.kept_for) && is_exhausted {
                 self.with_running(id, |group, _| {

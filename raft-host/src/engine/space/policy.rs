@@ -23,6 +23,9 @@ pub(crate) struct Plan {
     pub(crate) spare_files: usize,
     /// How much of the newest log stays, although snapshots cover it.
     pub(crate) kept_bytes: u64,
+    /// A group keeps all its covered entries while they are no more than this. So a busy group does
+    /// not cost an absent member the snapshots of quiet ones.
+    pub(crate) small_bytes: u64,
     pub(crate) kept_for: KeptFor,
     pub(crate) to_save: Vec<GroupId>,
 }
@@ -83,6 +86,7 @@ pub(crate) fn plan(
     } else {
         (0, KeptFor::Nobody)
     };
+    let covering = usage.groups.iter().filter(|group| group.covered > 0).count() as u64;
 
     // While compactions leave ample space, a snapshot gains only what it frees beyond its own size.
     let is_ample = !is_exhausted && after_compaction >= ample;
@@ -114,6 +118,7 @@ pub(crate) fn plan(
         },
         spare_files: if is_tight || usage.free_bytes.is_none() { 0 } else { freed_files as usize },
         kept_bytes,
+        small_bytes: if is_tight { 0 } else { options.snapshot_bytes / 2 / covering.max(1) },
         kept_for,
         to_save: to_save.iter().map(|group| GroupId(group.id)).collect(),
     }

@@ -9,7 +9,7 @@ use raftcore_host::Options;
 use raftcore_host::engine::{Ask, BackupSlot, CommandKind, add_member};
 use raftcore_log::{Disk, SimDisk};
 
-use super::{KIB, ROW_BYTES, SNAPSHOT_BYTES, WHOLE, count, on_demand, row, write_in};
+use super::{KIB, ROW_BYTES, SNAPSHOT_BYTES, WHOLE, count, on_demand, overwrite, row, write_in};
 use crate::engines::{Engines, TICK};
 use crate::pair::ELECTION_TIMEOUT;
 use crate::probe::{Controls, Probe};
@@ -137,6 +137,21 @@ fn a_member_that_misses_snapshot_bytes_over_many_groups_needs_no_snapshot() {
         assert_eq!(count(&shards.engines, 3, "received"), 0, "in round {round}");
         assert!(shards.used().iter().all(|used| *used < 3 * BUDGET), "{:?}", shards.used());
     }
+}
+
+#[test]
+fn a_busy_group_costs_an_absent_member_no_snapshots_of_quiet_ones() {
+    let mut shards = Shards::new(3, 4, on_demand);
+    shards.engines.stop(3);
+    shards.write_to_all("a");
+    for group in 1..=4 {
+        let call = shards.engines.ask_in(group, 1, Ask::Snapshot);
+        shards.engines.wait(call).unwrap();
+    }
+    overwrite(&mut shards.engines, 8 * SNAPSHOT_BYTES);
+    shards.start(3);
+    shards.wait_until_ready(3);
+    assert_eq!(count(&shards.engines, 3, "received"), 1);
 }
 
 #[test]
