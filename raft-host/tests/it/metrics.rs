@@ -44,7 +44,7 @@ fn a_slow_command_shows_in_the_commit_and_apply_histograms() {
 #[test]
 fn saves_restores_and_persists_are_counted_and_a_stub_is_no_save() {
     let mut engines = Engines::founded_with(1, 1, |options| {
-        (options.snapshots_on_demand, options.snapshot_bytes) = (true, 1000);
+        (options.snapshots_on_demand, options.snapshot_entries) = (true, 2);
         options.persist_interval = Some(2 * ELECTION_TIMEOUT);
     });
     (0..20).for_each(|_| engines.write(1, &"x".repeat(1000)));
