@@ -327,7 +327,7 @@ class OnDemand(StoreTest):
         wait_until("stubs", lambda: all(log(id).count("as a stub") >= count for id in FOUNDERS))
 
     def test_only_a_new_member_causes_a_whole_snapshot(self) -> None:
-        self.fill_until_stubs(2)
+        self.fill_until_stubs(3)
         self.cluster.kill(2)
         self.start(2)
         self.assertEqual(self.cluster[2].call("get key-0"), value_of(0))
