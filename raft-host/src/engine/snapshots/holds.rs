@@ -9,6 +9,15 @@ use crate::engine::ids::MemberId;
 #[derive(Debug, Default)]
 pub(crate) struct Holds(Vec<Hold>);
 
+/// What the leader knows of the members that it has sent a snapshot.
+#[derive(Default)]
+pub(crate) struct Receivers {
+    /// The node's `is_recent_active` will not do: each check of the quorum clears it for a moment.
+    pub(crate) connected: Vec<MemberId>,
+    /// Those that have restored their snapshot, and keep up with the log.
+    pub(crate) caught_up: Vec<MemberId>,
+}
+
 /// A member that was sent a snapshot. The entries after that snapshot stay in the log while the
 /// member catches up.
 #[derive(Debug)]
@@ -29,7 +38,7 @@ impl Holds {
         index: Index,
         growth: Growth,
         peers: &[PeerStatus],
-        caught_up: &[MemberId],
+        receivers: &Receivers,
     ) {
         self.0.retain_mut(|hold| {
             let Some(peer) = hold.member.progress_in(peers) else { return false };
@@ -37,7 +46,7 @@ impl Holds {
             if matches!(peer.progress.state(), ProgressState::Snapshot { .. }) {
                 return true;
             }
-            if caught_up.contains(&hold.member) {
+            if receivers.caught_up.contains(&hold.member) {
                 return false;
             }
             hold.growth.entries += growth.entries;
@@ -53,7 +62,7 @@ impl Holds {
             let lag = index.since(hold.from.min(index));
             let is_close = lag <= std::mem::take(&mut hold.growth).entries;
             let gains = hold.lag.replace(lag).is_none_or(|earlier| lag < earlier);
-            (is_close || gains) && peer.progress.is_recent_active()
+            (is_close || gains) && receivers.connected.contains(&hold.member)
         });
     }
 

@@ -1,7 +1,7 @@
 //! Snapshots: their schedule, their header, and their transfer between hosts.
 
 pub(crate) mod header;
-mod holds;
+pub(crate) mod holds;
 pub(crate) mod incoming;
 pub(crate) mod next;
 pub(crate) mod outgoing;

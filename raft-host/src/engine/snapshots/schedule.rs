@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use raftcore::{Index, PeerStatus};
 
-use super::holds::Holds;
+use super::holds::{Holds, Receivers};
 use super::stagger::Stagger;
 use crate::engine::ids::MemberId;
 use crate::types::options::Options;
@@ -342,13 +342,13 @@ impl Schedule {
         index: Index,
         bytes: u64,
         peers: &[PeerStatus],
-        caught_up: &[MemberId],
+        receivers: &Receivers,
     ) -> Index {
         if let Saving::Writing { kind, last_command, covers, .. } = take(&mut self.saving) {
             let last_command = Some(last_command);
             self.stored = Stored { index, bytes, kind, last_command };
             self.condition = Condition::Trusted;
-            self.holds.review(index, covers, peers, caught_up);
+            self.holds.review(index, covers, peers, receivers);
         }
         self.holds.held_after(peers).unwrap_or(index)
     }
@@ -373,7 +373,7 @@ mod tests {
         }
         let entries = schedule.growth.entries;
         schedule.on_writing(Kind::Whole, 0, false);
-        schedule.on_stored(schedule.last().plus(entries), 0, &[], &[]);
+        schedule.on_stored(schedule.last().plus(entries), 0, &[], &Receivers::default());
         entries
     }
 

@@ -8,6 +8,7 @@ use super::Running;
 use crate::engine::context::Context;
 use crate::engine::failure::Failure;
 use crate::engine::ids::{MemberId, Route};
+use crate::engine::snapshots::holds::Receivers;
 use crate::engine::snapshots::outgoing::{Order, Stream};
 use crate::engine::snapshots::schedule::Schedule;
 use crate::engine::state::applied::configuration_of;
@@ -52,13 +53,16 @@ impl Running {
         begun.filter_map(|(id, index)| Some((self.members().get(*id)?, *index)))
     }
 
-    /// The receivers that have restored their snapshot, and keep up with the log.
-    pub(super) fn caught_up_receivers(&self, context: &Context) -> Vec<MemberId> {
-        let caught_up = self.receivers().filter(|(member, index)| {
+    pub(super) fn observe_receivers(&self, context: &Context) -> Receivers {
+        let mut receivers = Receivers::default();
+        for (member, index) in self.receivers().filter(|it| self.is_connected(it.0, context)) {
             let seen = self.observe(member, context);
-            seen.lag.keeps_up() && seen.health_report.applied >= *index
-        });
-        caught_up.map(|(member, _)| member.id).collect()
+            receivers.connected.push(member.id);
+            if seen.lag.keeps_up() && seen.health_report.applied >= index {
+                receivers.caught_up.push(member.id);
+            }
+        }
+        receivers
     }
 
     fn is_connected(&self, member: &Member, context: &Context) -> bool {
