@@ -229,7 +229,7 @@ def test_a_plain_state_keeps_its_bytes_and_is_not_searched(monkeypatch, index):
         def save(self):
             return state
 
-    monkeypatch.delattr("raftcore._host.typed.parts.parts")
+    monkeypatch.delattr("raftcore._host.typed.parts._stored_parts")
     Plain().save_to(file := io.BytesIO())
     assert file.getvalue() == _encode_state(state, Plain._raftcore_codec)
 

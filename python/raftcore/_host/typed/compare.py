@@ -10,19 +10,18 @@ from types import FunctionType
 from typing import Any
 
 from .parts import (
+    _COLLECTIONS,
     _CONTAINERS,
-    _IMMUTABLE,
     _SIMPLE,
     _attributes,
     caches_of,
     has_fields,
+    is_atom,
     is_model,
     is_mutable,
     other_attributes,
     parts,
 )
-
-_COLLECTIONS = (*_CONTAINERS, deque)
 
 # Classes whose objects cannot be compared through `__reduce_ex__`, keyed by module and name. Each
 # maps to a function that returns the state to compare.
@@ -120,11 +119,11 @@ class _Comparison:
         if kind is not after.__class__:
             may_become = not self._is_exact and kind is int and after.__class__ is float
             return None if may_become and before == after else here
-        if kind in _SIMPLE or issubclass(kind, _IMMUTABLE):
+        if is_atom(kind):
             return None if self._is_same_leaf(before, after) else here
-        if (id(before), id(after)) in self._pairs:
+        if (pair := (id(before), id(after))) in self._pairs:
             return None
-        self._pairs[id(before), id(after)] = (before, after)
+        self._pairs[pair] = (before, after)
         if self._keeps_sharing and is_mutable(kind):
             made = self._copies.setdefault(id(before), id(after))
             if made != id(after) or self._originals.setdefault(made, id(before)) != id(before):
@@ -152,9 +151,9 @@ class _Comparison:
         return None if len(before) == len(after) else ("", before, after)
 
     def _of_attributes(self, before: Any, after: Any) -> _Difference:
-        _fill_caches(before, after)
+        if caches := caches_of(before.__class__):
+            _fill_caches(before, after)
         old, new = self._attributes(before), self._attributes(after)
-        caches = caches_of(before.__class__)
         for name in old | new:
             one, other = old.get(name, _MISSING), new.get(name, _MISSING)
             # A defaultdict whose factory returns a constant is decoded with a `Constant`.
@@ -187,10 +186,10 @@ class _Comparison:
         return None
 
     def _is_same_leaf(self, before: Any, after: Any) -> bool:
-        if isinstance(before, float | Decimal):
+        if isinstance(before, (float, Decimal)):
             # Only the text shows the sign of zero and the exponent, and is the same for NaN.
             return repr(before) == repr(after) or (not self._is_exact and before == after)
-        if isinstance(before, datetime | time):
+        if isinstance(before, (datetime, time)):
             return not self.difference(self._clock(before), self._clock(after))
         return bool(before == after)
 

@@ -3,11 +3,12 @@ lose."""
 
 import dataclasses
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from datetime import date, time, timedelta
 from decimal import Decimal
 from enum import Enum
 from functools import cached_property
+from itertools import chain
 from types import MemberDescriptorType
 from typing import Any
 from uuid import UUID
@@ -15,6 +16,7 @@ from uuid import UUID
 _SIMPLE = frozenset({type(None), bool, int, float, str, bytes})
 _IMMUTABLE = (Enum, Decimal, UUID, date, time, timedelta)
 _CONTAINERS = (list, tuple, dict, set, frozenset)
+_COLLECTIONS = (*_CONTAINERS, deque)
 
 #: A function that returns the attributes of a dataclass, Struct or model, and otherwise None.
 Attributes = Callable[[Any], dict[str, Any] | None]
@@ -122,12 +124,15 @@ def parts(value: Any) -> Iterator[tuple[str, Any, Any]]:
         for key, item in value.items():
             yield ".keys()", None, key
             yield "[{!r}]", key, item
-    elif issubclass(kind, list | tuple | deque):
-        yield from (("[{}]", at, item) for at, item in enumerate(value))
-    elif issubclass(kind, set | frozenset):
-        yield from (("{{{!r}}}", item, item) for item in value)
+    elif issubclass(kind, (list, tuple, deque)):
+        for at, item in enumerate(value):
+            yield "[{}]", at, item
+    elif issubclass(kind, (set, frozenset)):
+        for item in value:
+            yield "{{{!r}}}", item, item
     else:
-        yield from ((".{}", name, item) for name, item in (_attributes(value) or {}).items())
+        for name, item in (_attributes(value) or {}).items():
+            yield ".{}", name, item
 
 
 def path_to(part: object, value: object) -> str | None:
@@ -178,7 +183,7 @@ def copied_part(state: object, *, is_kept_within: bool) -> object | None:
     while pending:
         value, owner = pending.pop()
         kind = value.__class__
-        if kind in _SIMPLE or isinstance(value, _IMMUTABLE):
+        if is_atom(kind):
             continue
         if is_mutable(kind):
             if id(value) in owners:
@@ -196,14 +201,36 @@ def copied_part(state: object, *, is_kept_within: bool) -> object | None:
             visited.add((id(value), id(owner)))
         if owner is None and kind not in _CONTAINERS:
             owner = value
-        pending += ((item, owner) for _, _, item in parts(value))
-        if is_kept_within and (fields := _attributes(value)) is not None:
-            others = other_attributes(value, fields).values()
-            pending += ((item, owner) for item in others if _has_parts(item))
-        elif hasattr(kind, "__attrs_attrs__"):
-            # msgspec stores the objects of the library attrs too.
-            pending += ((item, owner) for item in other_attributes(value, {}).values())
+        for item in _stored_parts(value, is_kept_within):
+            if item.__class__ not in _SIMPLE:
+                pending.append((item, owner))
     return None
+
+
+def _stored_parts(value: Any, has_other_attributes: bool) -> Iterable[Any]:
+    """Return the children that `parts` yields, and the other attributes that a codec stores."""
+    kind = value.__class__
+    if kind is list:
+        children: Iterable[Any] = value
+        return children
+    fields = _attributes(value)
+    if issubclass(kind, (dict, frozendict)):
+        children = chain.from_iterable(value.items())
+    else:
+        children = value if issubclass(kind, _COLLECTIONS) else (fields or {}).values()
+    if has_other_attributes and fields is not None:
+        others = other_attributes(value, fields)
+        return chain(children, filter(_has_parts, others.values())) if others else children
+    if hasattr(kind, "__attrs_attrs__"):
+        # msgspec stores the objects of the library attrs too.
+        return chain(children, other_attributes(value, {}).values())
+    return children
+
+
+@per_type
+def is_atom(kind: type) -> bool:
+    """Return whether a class's objects are immutable, and have no parts."""
+    return kind in _SIMPLE or issubclass(kind, _IMMUTABLE)
 
 
 def count_mutable(value: object) -> int:

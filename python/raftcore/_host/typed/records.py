@@ -2,11 +2,13 @@
 
 import copy
 import dataclasses
+import inspect
 import sys
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import cached_property
+from types import MemberDescriptorType
 from typing import Any
 
 import msgspec
@@ -86,8 +88,8 @@ class Field:
         default = self._constants[kind]
         if kind in (list, dict, set) and not (value and default):
             return not (value or default)
-        if kind in _SIMPLE and value != default:
-            return False
+        if kind in _SIMPLE and (kind is not float or value != default):
+            return bool(value == default)
         return value is default or is_identical(value, default)
 
     @cached_property
@@ -119,6 +121,25 @@ class Record:
             self._hook = kind.model_post_init if kind.__pydantic_post_init__ else None
         #: These names are stored with each value, so they must be the same in every release.
         self.assigned_by_hook = assigned_by(self._hook, kind)
+        self._set_attribute = _attribute_setter(kind)
+
+    @cached_property
+    def is_always_readable(self) -> bool:
+        """Whether decoding can make an object from any values of its fields, because it passes
+        them to no code of the application. An object without values shows that."""
+        kind, fields = self.kind, dict.fromkeys(self.fields)
+        if self.private or hasattr(kind, "__del__"):
+            return False
+        if self.is_tuple:
+            return bool(kind._make.__module__ == "collections")
+        members = (inspect.getattr_static(kind, name, None) for name in fields)
+        if any(hasattr(it, "__set__") and type(it) is not MemberDescriptorType for it in members):
+            return False
+        try:
+            self.assign(self.blank(), fields)
+        except Exception:
+            return False
+        return True
 
     def others(self, value: Any) -> dict[str, Any]:
         """Return the attributes of `value` that its class does not declare as fields."""
@@ -151,7 +172,7 @@ class Record:
             for name, item in attributes.items():
                 (hidden if name in self.private else vars(value))[name] = item
             return
-        assign = msgspec.structs.force_setattr if self.is_struct else object.__setattr__
+        assign = self._set_attribute
         for name, item in attributes.items():
             assign(value, name, item)
 
@@ -196,6 +217,13 @@ def _fields(kind: Any) -> dict[str, Any]:
         return {it.name: it for it in dataclasses.fields(kind)}
     defaults = dict.fromkeys(kind._fields, dataclasses.MISSING) | kind._field_defaults
     return {name: dataclasses.field(default=it) for name, it in defaults.items()}
+
+
+def _attribute_setter(kind: Any) -> Callable[[Any, str, Any], None]:
+    """Return the fastest function that sets an attribute without the class's own `__setattr__`."""
+    if hasattr(kind, "__struct_fields__"):
+        return msgspec.structs.force_setattr
+    return setattr if kind.__setattr__ is object.__setattr__ else object.__setattr__
 
 
 def _means_no_default(default: object) -> bool:

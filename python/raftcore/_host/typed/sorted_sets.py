@@ -59,8 +59,10 @@ def _sort_key(value: Any) -> tuple[Any, ...]:
 def with_sorted_sets(value: object, plain: Any, check: Callable[[Any], None]) -> Any:
     """Return `plain`, the annotated form of `value`, with the lists that stand for sets sorted.
     `check` raises if that changes the meaning, as it can for the list of a custom serializer."""
+    if not _active():
+        return plain
     with suppress(Exception):
-        if _active() and (ordered := _sorted(value, plain)) != plain:
+        if (ordered := _sorted(value, plain)) != plain:
             check(ordered)
             return ordered
     return plain

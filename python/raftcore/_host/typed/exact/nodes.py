@@ -11,6 +11,7 @@ lazy from zoneinfo import ZoneInfo
 import msgspec
 
 from ..compare import fixed_zone
+from ..parts import per_type
 
 SEQUENCES: dict[str, Any] = {it.__name__: it for it in (list, tuple, set, frozenset, deque)}
 MAPPINGS: dict[str, Any] = {it.__name__: it for it in (dict, OrderedDict, Counter, defaultdict)}
@@ -64,4 +65,13 @@ LEAVES: dict[str, tuple[Callable[[Any], tuple[Any, ...]], Callable[..., Any]]] =
     "TzInfo": (lambda it: (int(it.utcoffset(None).total_seconds()),), _pydantic_zone),
     "UnsetType": (lambda _: (), lambda: msgspec.UNSET),
 }
-LEAF_MODULES = ("builtins", "decimal", "uuid", "datetime", "zoneinfo", "pydantic_core", "msgspec")
+_LEAF_MODULES = ("builtins", "decimal", "uuid", "datetime", "zoneinfo", "pydantic_core", "msgspec")
+
+
+@per_type
+def node_name(kind: type) -> str | None:
+    """Return the kind of node for a container or a leaf, and None for any other class."""
+    name = kind.__name__
+    is_container = kind in (SEQUENCES.get(name), MAPPINGS.get(name), frozendict)
+    is_leaf = name in LEAVES and kind.__module__.partition(".")[0] in _LEAF_MODULES
+    return name if is_container or is_leaf else None

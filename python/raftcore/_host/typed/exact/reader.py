@@ -8,7 +8,7 @@ from typing import Any
 
 from ..classes import Classes
 from ..compare import Constant
-from ..parts import _IMMUTABLE, _SIMPLE
+from ..parts import _IMMUTABLE, _SIMPLE, per_type
 from ..records import Record, adapter, record_of
 from ..unvalidated import accepted
 from .nodes import FACTORIES, LEAVES, MAPPINGS, SEQUENCES
@@ -67,15 +67,17 @@ class _Reader:
         if item.__class__ is not list:
             return item
         number, start = item[0], self._size
-        if number not in self._made:
-            self._made[number] = self._node(number, *self._nodes[number])
-            self._unfinished.discard(number)
-            if _hashes_parts(self._made[number]):
-                self._sizes[number] = self._size - start
-        elif number in self._unfinished:
-            self._has_cycle = True
-        self._size = start + self._sizes.get(number, 0)
-        return self._made[number]
+        if number in self._made:
+            self._has_cycle |= number in self._unfinished
+            self._size += self._sizes.get(number, 0)
+            return self._made[number]
+        made = self._made[number] = self._node(number, self._nodes[number])
+        self._unfinished.discard(number)
+        if _hashes_parts(made.__class__):
+            self._sizes[number] = self._size - start
+        else:
+            self._size = start
+        return made
 
     def _key(self, item: Any) -> Any:
         """Decode an item that will be hashed, such as a dict key. Raise TypeError if hashing all
@@ -87,18 +89,19 @@ class _Reader:
             raise TypeError("hashing set and dict keys visits too many objects: use smaller keys")
         return value
 
-    def _node(self, number: int, kind: str, *items: Any) -> Any:
+    def _node(self, number: int, node: list[Any]) -> Any:
+        kind, items = node[0], node[1:]
         if kind == "record":
-            return self._record(number, *items)
+            return self._record(number, items)
         if kind in LEAVES:
             return LEAVES[kind][1](*map(self._key, items))
         if kind == "enum":
-            return _member(self._classes.named(items[0]), self._key(items[1]), *items[2:])
+            return enum_member(self._classes.named(items[0]), self._key(items[1]), *items[2:])
         if kind == "pydantic" and items[0] in self._classes.leaves:
             return adapter(self._classes.leaves[items[0]]).validate_json(items[1])
         return self._container(number, kind, items)
 
-    def _container(self, number: int, kind: str, items: tuple[Any, ...]) -> Any:
+    def _container(self, number: int, kind: str, items: list[Any]) -> Any:
         parts = map(self._key if kind in ("set", "frozenset") else self.item, items[1:])
         if kind in ("tuple", "frozenset"):
             made: Any = SEQUENCES[kind](parts)
@@ -124,7 +127,7 @@ class _Reader:
         pairs = self._pairs(items[1:])
         return self._fill(made, pairs, (key for key, _ in pairs))
 
-    def _pairs(self, items: tuple[Any, ...]) -> list[tuple[Any, Any]]:
+    def _pairs(self, items: list[Any]) -> list[tuple[Any, Any]]:
         stored = zip(items[::2], items[1::2], strict=True)
         return [(self._key(key), self.item(item)) for key, item in stored]
 
@@ -133,36 +136,44 @@ class _Reader:
             return Constant(self.item(item))
         return FACTORIES[item] if kind == "builtin" else self._classes.named(item)
 
-    def _record(self, number: int, name: str, *items: Any) -> Any:
-        fields, defaults, others, assigned = items[:4]
+    def _record(self, number: int, items: list[Any]) -> Any:
+        name, fields, defaults, others, assigned = items[:5]
         plain: Any
-        hidden, plain = items[6:] or ((), {})
+        hidden, plain = items[7:] or ((), None)
         record = record_of(self._classes.named(name))
         if record is None:
             raise TypeError(f"the class {name} of this program has no fields")
         if record.renamed:
             fields, defaults = (_by_new_name(it, record.renamed) for it in (fields, defaults))
-        if unknown := {*fields, *hidden} - record.fields.keys():
-            raise TypeError(f"the class {name} of this program has no field `{min(unknown)}`")
-        if hidden and plain.__class__ is dict:
+        stored = fields | defaults
+        if hidden or not stored.keys() <= record.fields.keys():
+            if unknown := {*fields, *hidden} - record.fields.keys():
+                raise TypeError(f"the class {name} of this program has no field `{min(unknown)}`")
             ignored = defaults.keys() - record.fields.keys()
-            plain = {key: it for key, it in plain.items() if key not in ignored}
+            stored = _without(stored, ignored)
+            plain = _without(plain, ignored) if plain.__class__ is dict else plain
         value = accepted(record.kind, plain) if hidden else None
         if not record.is_tuple:
             value = self._made[number] = value if hidden else record.blank()
             self._unfinished.add(number)
-        known = fields | {key: it for key, it in defaults.items() if key in record.fields}
-        stored = {key: self.item(it) for key, it in known.items()}
-        stored |= {key: getattr(value, key) for key in hidden}
+        for key, item in stored.items():
+            # Most items are simple, and are spared a call.
+            if item.__class__ is list:
+                stored[key] = self.item(item)
+            else:
+                self._size += 1
+        for key in hidden:
+            stored[key] = getattr(value, key)
         if record.is_tuple:
             return record.new_tuple(stored)
         record.assign(value, record.completed(stored))
-        stored |= record.others(value) | {key: self.item(it) for key, it in others.items()}
         fill = partial(record.assign, value, stored)
-        fill()
+        if (made := record.others(value)) or others:
+            stored |= made | {key: self.item(it) for key, it in others.items()}
+            fill()
         self._steps.append(fill)
         if record.is_model:
-            self._complete_model(value, record, stored, *items[4:6])
+            self._complete_model(value, record, stored, *items[5:7])
         if assigned is None or not record.assigned_by_hook.issubset(assigned):
             self._has_run_hook = True
             record.run_hook(value, {*record.fields, *stored, *(assigned or ())})
@@ -187,8 +198,13 @@ def _by_new_name(stored: dict[str, Any], renamed: dict[str, str]) -> dict[str, A
     return {renamed.get(name, name): item for name, item in stored.items()}
 
 
-def _hashes_parts(value: object) -> bool:
-    return value.__class__.__hash__ not in (None, object.__hash__)
+def _without(stored: dict[str, Any], names: set[str]) -> dict[str, Any]:
+    return {name: item for name, item in stored.items() if name not in names}
+
+
+@per_type
+def _hashes_parts(kind: Any) -> bool:
+    return kind.__hash__ not in (None, object.__hash__)
 
 
 def _refill(container: Any, items: Iterable[Any]) -> None:
@@ -201,7 +217,7 @@ def _refill(container: Any, items: Iterable[Any]) -> None:
         (container.update if container.__class__ is set else container.extend)(items)
 
 
-def _member(kind: Any, value: Any, name: str | None = None) -> Any:
+def enum_member(kind: Any, value: Any, name: str | None = None) -> Any:
     """Return the enum member with this value, unless its stored name has another value now."""
     member = kind(value)
     # The name of a combination of flags lists them all.

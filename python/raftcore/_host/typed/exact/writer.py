@@ -1,11 +1,13 @@
 """Encodes a value in the exact form."""
 
 import copy
-from collections import defaultdict
-from collections.abc import Sequence
+from collections import defaultdict, deque
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
+from datetime import timezone
 from enum import Enum
 from functools import partial
+from itertools import chain
 from types import BuiltinFunctionType, FunctionType
 from typing import Any, get_origin
 
@@ -13,12 +15,12 @@ from ... import bytecode
 from ..annotated import rewritten_fields, to_plain
 from ..classes import Classes, is_leaf
 from ..compare import Constant, check_equal, check_identical, is_identical
-from ..parts import _CONTAINERS, _IMMUTABLE, _SIMPLE, caches_of, path_to
+from ..parts import _CONTAINERS, _IMMUTABLE, _SIMPLE, caches_of, path_to, per_type
 from ..records import Record, adapter, record_of
 from ..sorted_sets import sorted_items, with_sorted_sets
 from ..unvalidated import accepted
-from .nodes import FACTORIES, LEAF_MODULES, LEAVES, MAPPINGS, SEQUENCES
-from .reader import read
+from .nodes import FACTORIES, LEAVES, SEQUENCES, node_name
+from .reader import enum_member, read
 
 # The maximum nesting depth of a value. Decoding is recursive, and must stay below Python's default
 # recursion limit.
@@ -44,6 +46,8 @@ def write(
     except _Refusal as refusal:
         text, part = refusal.args
         raise TypeError(f"{text} - at `${path_to(part, value) or ''}`") from None
+    if not (writer.may_be_unreadable or writer.needs_check):
+        return writer.nodes
     # Data that cannot be decoded would stop every member, or lose a snapshot's state.
     again = read(writer.nodes, classes)
     if writer.needs_check:
@@ -62,6 +66,9 @@ def write(
 class _Writer:
     def __init__(self, classes: Classes, keeps_sharing: bool, takes_frozendicts: bool) -> None:
         self.nodes: list[Any] = []
+        #: Whether `write` must try to decode the nodes, because that runs code which can fail for
+        #: some values, such as a key's `__hash__` or a field's descriptor.
+        self.may_be_unreadable = False
         #: Whether `write` must compare the decoded value with the original, because decoding runs
         #: code that may produce a different value.
         self.needs_check = False
@@ -80,42 +87,69 @@ class _Writer:
     def item(self, value: Any) -> Any:
         if value.__class__ in _SIMPLE:
             return value
-        if (known := self._numbers.get(id(value))) is not None:
-            is_cycle = self.nodes[known[0]] is None
+        nodes, key = self.nodes, id(value)
+        if (known := self._numbers.get(key)) is not None:
+            is_cycle = nodes[known[0]] is None
             if is_cycle or self._keeps_sharing:
                 # Some cycles are not decoded correctly.
+                self.may_be_unreadable |= is_cycle
                 self.needs_check |= is_cycle and self._is_command
                 return [known[0]]
-            del self._numbers[id(value)]
+            del self._numbers[key]
         if self._depth == _MAX_DEPTH:
             raise _Refusal(
                 f"objects nest more than {_MAX_DEPTH} deep: refer to them by a key", value
             )
-        number = len(self.nodes)
-        self.nodes.append(None)
-        self._numbers[id(value)] = (number, value)
+        number = len(nodes)
+        nodes.append(None)
+        self._numbers[key] = (number, value)
         self._depth += 1
         try:
-            self.nodes[number] = self._node(value)
+            nodes[number] = self._node(value)
         finally:
             self._depth -= 1
         return [number]
 
+    def _items(self, node: list[Any], parts: Iterable[Any]) -> list[Any]:
+        """Add the items for `parts` to `node`. Most are simple, and are spared a call."""
+        for part in parts:
+            node.append(part if part.__class__ in _SIMPLE else self.item(part))
+        return node
+
     def _node(self, value: Any) -> list[Any]:
         kind: Any = value.__class__
-        name = kind.__name__
-        if SEQUENCES.get(name) is kind:
-            items = sorted_items(value) if kind in (set, frozenset) else value
-            return [name, getattr(value, "maxlen", None), *map(self.item, items)]
-        if MAPPINGS.get(name) is kind or (kind is frozendict and self._takes_frozendicts):
-            factory = self._factory(value) if kind is defaultdict else None
-            return [name, factory, *(self.item(it) for pair in value.items() for it in pair)]
-        if name in LEAVES and kind.__module__.partition(".")[0] in LEAF_MODULES:
-            return [name, *map(self.item, LEAVES[name][0](value))]
+        if (name := node_name(kind)) is None:
+            return self._instance(value, kind)
+        if kind is list or kind is tuple:
+            return self._items([name, None], value)
+        if name in LEAVES:
+            self.may_be_unreadable |= not _is_readable_leaf(kind)
+            return self._items([name], LEAVES[name][0](value))
+        if kind is deque:
+            return self._items([name, value.maxlen], value)
+        if kind is frozendict and not self._takes_frozendicts:
+            return self._instance(value, kind)
+        self._note_keys(value)
+        if name in SEQUENCES:
+            return self._items([name, None], sorted_items(value))
+        factory = self._factory(value) if kind is defaultdict else None
+        return self._items([name, factory], chain.from_iterable(value.items()))
+
+    def _note_keys(self, keys: Iterable[Any]) -> None:
+        """Decoding hashes the keys of a mapping and the items of a set."""
+        for key in keys:
+            if key.__class__ not in _SIMPLE and not _is_readable_leaf(key.__class__):
+                self.may_be_unreadable = True
+                return
+
+    def _instance(self, value: Any, kind: Any) -> list[Any]:
+        """Return the node for an instance of a class of the application or of pydantic."""
         if (stored := self._classes.names.get(kind)) is not None:
-            if isinstance(value, Enum):
+            if _is_enum(kind):
+                self.may_be_unreadable |= id(value) not in _readable_members(kind)
                 return ["enum", stored, self.item(value.value), value.name]
-            return ["record", stored, *self._record(value, record_of(kind))]
+            return self._record(value, stored, record_of(kind))
+        self.may_be_unreadable = True
         for stored, leaf in self._classes.leaves.items():
             # An annotation such as `IPvAnyAddress` stands for classes that do not derive from it.
             with suppress(Exception):
@@ -126,6 +160,7 @@ class _Writer:
         raise _Unknown(f"{kind.__qualname__} is not supported", value)
 
     def _factory(self, mapping: Any) -> Any:
+        self.may_be_unreadable = True
         factory = mapping.default_factory
         if factory is None:
             return None
@@ -140,23 +175,29 @@ class _Writer:
         text = "the factory of a defaultdict must be a class of the codec, or return a new constant"
         raise _Refusal(f"{text}: use a dict, and `setdefault`", mapping)
 
-    def _record(self, value: Any, record: Any) -> list[Any]:
+    def _record(self, value: Any, stored: str, record: Any) -> list[Any]:
+        self.may_be_unreadable |= not record.is_always_readable
         fields: dict[str, Any] = {}
         defaults: dict[str, Any] = {}
         plain = to_plain(value) if record.has_serializer else None
         hidden = rewritten_fields(value, plain, record) if record.has_serializer else []
         unknown: _Unknown | None = None
         for name, field in record.fields.items():
-            if name not in hidden:
-                part, count = getattr(value, name), len(self.nodes)
+            if name in hidden:
+                continue
+            item = part = getattr(value, name)
+            if part.__class__ not in _SIMPLE:
+                count = len(self.nodes)
                 try:
-                    (defaults if field.is_default(part) else fields)[name] = self.item(part)
+                    item = self.item(part)
                 except _Unknown as error:
                     if not self._classes.is_extended:
                         raise
                     self._forget(count)
                     hidden.append(name)
                     unknown = error
+                    continue
+            (defaults if field.has_default and field.is_default(part) else fields)[name] = item
         try:
             plain = to_plain(value) if hidden and not record.has_serializer else plain
             remade = record.others(accepted(record.kind, plain)) if hidden else None
@@ -165,7 +206,7 @@ class _Writer:
                 raise
             # The record's library cannot store that object either.
             raise _Refusal(*unknown.args) from None
-        node = [fields, defaults, *self._others(value, record, remade)]
+        node = ["record", stored, fields, defaults, *self._others(value, record, remade)]
         names = sorted(value.model_fields_set) if record.is_model else None
         if hidden:
             self.needs_check = True
@@ -179,6 +220,7 @@ class _Writer:
         others: dict[str, Any] = {}
         assigned: list[str] | None = sorted(record.assigned_by_hook)
         for name, part in record.others(value).items():
+            self.may_be_unreadable = True
             if name in caches_of(record.kind) and (
                 remade is not None or self._is_fresh(value, name)
             ):
@@ -207,6 +249,30 @@ class _Writer:
         del self.nodes[count:]
         while self._numbers and next(reversed(self._numbers.values()))[0] >= count:
             self._numbers.popitem()
+
+
+@per_type
+def _is_enum(kind: type) -> bool:
+    return issubclass(kind, Enum)
+
+
+@per_type
+def _is_readable_leaf(kind: type) -> bool:
+    """Whether decoding can rebuild and hash each object of a library's class."""
+    return node_name(kind) in LEAVES and issubclass(kind, (*_IMMUTABLE, timezone))
+
+
+@per_type
+def _readable_members(kind: Any) -> set[int]:
+    """Return the `id()` of each member of an enum that decoding finds by a simple value."""
+    found: set[int] = set()
+    for member in kind.__members__.values():
+        with suppress(Exception):
+            is_found = enum_member(kind, member.value, member.name) is member
+            # NaN is found only by identity.
+            if is_found and member.value.__class__ in (bool, int, str, bytes):
+                found.add(id(member))
+    return found
 
 
 def _check_same(kind: type, plain: Any, other: Any) -> None:
