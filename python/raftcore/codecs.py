@@ -28,7 +28,9 @@ __all__ = ["MsgspecCodec"]
 #
 # If item 4 or 5 is present, decoding uses nothing else. For items 0 to 3, see `released.py`. A
 # command that is too large with both forms has only the exact one. If it is still too large, it has
-# only items 0 to 2 where those are exact too.
+# only items 0 to 2 where those are exact too. In a snapshot or the result of a read, items 0 to 2
+# are None if the value has the exact form.
+_NO_START = (None, None, None)
 
 
 class MsgspecCodec(Codec):
@@ -117,11 +119,7 @@ class MsgspecCodec(Codec):
         return [*released.UNREADABLE, None, None, nodes]
 
     def _with_exact_form(self, value: Any, start: Sequence[Any] = released.UNREADABLE) -> list[Any]:
-        keeps_sharing = not IS_COMMAND.get()
-        with suppress(Exception):
-            return [*start, None, exact.write(value, self._classes, keeps_sharing=keeps_sharing)]
-        nodes = exact.write(value, self._classes.extended, keeps_sharing=keeps_sharing)
-        return [*start, None, None, nodes]
+        return _with_exact_form(start, value, self._classes, keeps_sharing=not IS_COMMAND.get())
 
     def decode(self, plain: Any) -> Any:
         """Reverse `encode`. Raises for an unknown class, or an unknown non-default field."""
@@ -138,9 +136,40 @@ class MsgspecCodec(Codec):
         except Exception:
             return 0  # `encode` explains a class that cannot be inspected.
 
+    def _raftcore_for_copies(self) -> Codec:
+        is_replaced = "encode" in vars(self) or not self._checks_itself()
+        return self if is_replaced else _ExactOnly(self)
+
     def _checks_itself(self) -> bool:
         kind = type(self)
         return kind.encode is MsgspecCodec.encode and kind.decode is MsgspecCodec.decode
+
+
+class _ExactOnly(Codec):
+    """Encodes for a `MsgspecCodec`, but leaves out items 0 to 2 if a value has the exact form."""
+
+    def __init__(self, codec: MsgspecCodec) -> None:
+        self._codec, self._classes = codec, codec._classes
+
+    def _encode_checked(
+        self, value: object, is_command: bool, form: str | None = None, sorts_sets: bool = False
+    ) -> object:
+        if value.__class__ in self._classes.extended.names:
+            try:
+                return _with_exact_form(_NO_START, value, self._classes, keeps_sharing=True)
+            except Exception:
+                pass  # The codec has other forms, or explains the refusal.
+        return self._codec._encode_checked(value, is_command, form, sorts_sets)
+
+
+def _with_exact_form(
+    start: Sequence[Any], value: Any, classes: Classes, *, keeps_sharing: bool
+) -> list[Any]:
+    try:
+        return [*start, None, exact.write(value, classes, keeps_sharing=keeps_sharing)]
+    except Exception:
+        pass  # The value may need more classes.
+    return [*start, None, None, exact.write(value, classes.extended, keeps_sharing=keeps_sharing)]
 
 
 def _has_wanted_form(items: Sequence[Any]) -> bool:

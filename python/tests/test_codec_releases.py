@@ -1,7 +1,9 @@
 """A seeded property test against the codecs of earlier releases: what they gave back unchanged is
 still taken, this version reads their data, and the last release reads this version's."""
 
+import gzip
 import importlib
+import io
 import sys
 from collections import Counter
 from pathlib import Path
@@ -10,7 +12,9 @@ from types import ModuleType
 import pytest
 from generated_values import WideGenerator, observed
 
-from raftcore._host.native import _decode, _encode_state
+import raftcore as raft
+from raftcore._host.native import _decode, _encode, _encode_state
+from raftcore._host.saving import write_digest, write_snapshot
 from raftcore.codecs import MsgspecCodec
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "tools"))
@@ -64,6 +68,84 @@ def test_what_a_release_gave_back_unchanged_is_taken_and_read(release, is_comman
     # Each other value had the exact form, in item 4 or 5.
     assert counts.keys() == {5, 6}
     assert counts.total() > len(SEEDS) / 3, counts
+
+
+def generated(seeds=SEEDS):
+    """Yield random values, each with its seed, the last release's codec and this version's."""
+    old_class = codec_class_of(releases.LAST)
+    for seed in seeds:
+        generator = WideGenerator(seed)
+        value = generator.record(2)[1]()
+        yield seed, value, old_class(*generator.classes), MsgspecCodec(*generator.classes)
+
+
+def outcome(codec, value, *options):
+    try:
+        return _encode(codec._encode_checked(value, *options))
+    except TypeError:
+        return None
+
+
+@pytest.mark.parametrize(
+    "options",
+    [(False,), (True,), (True, None, True), (True, "exact"), (True, "annotated")],
+    ids=["result", "command", "request", "large", "larger"],
+)
+def test_commands_and_results_have_the_bytes_and_refusals_of_the_last_release(options):
+    taken = 0
+    for seed, value, old, new in generated():
+        data = outcome(new, value, *options)
+        assert data == outcome(old, value, *options), f"seed {seed}"
+        taken += data is not None
+    assert len(SEEDS) / 2 < taken < len(SEEDS)
+
+
+def test_a_copy_has_one_form_which_the_last_release_reads():
+    counts = Counter()
+    for seed, value, old, new in generated():
+        both, one = outcome(old, value, False), outcome(new._raftcore_for_copies(), value, False)
+        assert (one is None) == (both is None), f"seed {seed}"
+        if one is not None:
+            items = _decode(one)
+            assert items[1] is None or len(items) == 3, f"seed {seed}"
+            for codec in (old, new):
+                assert same(codec.decode(items), old.decode(_decode(both))), f"seed {seed}"
+            counts[len(items)] += 1
+    assert counts[5] > 0 and counts[6] > 0
+
+
+def test_what_the_application_gets_from_save_to_has_the_bytes_of_the_last_release():
+    """`verify` compares such bytes: those of a class's own `save_to`, and those in a digest."""
+    _, value, old, new = next(generated([1]))
+
+    class Plain(raft.StateMachine, codec=new):
+        def save(self):
+            return [value]
+
+    class Inheriting(Plain):
+        def save_to(self, file):
+            super().save_to(file)
+
+    class Delegating(raft.StateMachine):
+        def save_to(self, file):
+            Plain().save_to(file)
+
+    class Compressing(Plain):
+        def save_to(self, file):
+            with gzip.open(file, "wb") as inner:
+                super().save_to(inner)
+
+    def written(host_function, machine):
+        host_function(machine.save_to, file := io.BytesIO())
+        return file.getvalue()
+
+    expected = _encode_state([value], codec=old)
+    assert written(write_snapshot, Inheriting()) == expected
+    assert written(write_snapshot, Delegating()) == expected
+    assert gzip.decompress(written(write_snapshot, Compressing())) == expected
+    assert written(write_digest, Plain()) == expected
+    assert written(lambda write, file: write(file), Plain()) == expected
+    assert len(written(write_snapshot, Plain())) < len(expected)
 
 
 def same(one, other):

@@ -11,7 +11,8 @@ import raftcore as raft
 from raftcore._host.native import _decode
 
 PROGRAM = """
-import re, raftcore as raft
+import dataclasses, re, raftcore as raft
+from raftcore.codecs import MsgspecCodec
 
 SIZE = 40 << 20
 
@@ -41,6 +42,13 @@ class Writing(Saving):
 class Freezing(Writing):
     def freeze(self): return self.save_to
     freeze_digest = freeze
+
+@dataclasses.dataclass
+class Text:
+    text: str
+
+class Typed(Saving, codec=MsgspecCodec(Text)):
+    pass
 
 def host():
     return raft.Host("log", id=1, members={1: "127.0.0.1:0"}, timeout=300)
@@ -72,6 +80,7 @@ def core(reads):
     [
         ("call('snapshot', Saving(texts()))", 1),
         ("call('snapshot', Saving((1, (texts(), 2))))", 1),
+        ("call('snapshot', Typed([Text(it) for it in texts().values()]))", 1),
         ("call('snapshot', Saving(b'x' * SIZE))", 0),
         ("call('snapshot', Writing(bytearray(b'x') * SIZE))", 0),
         ("call('snapshot', Freezing(b'x' * SIZE))", 0),

@@ -83,7 +83,13 @@ def write_snapshot(
 ) -> None:
     """Call `write` with a file for the snapshot, then close the file. `write` is the state
     machine's `save_to`, or the function that its `freeze` returned."""
-    _write(write, _Output(native), io.BufferedWriter)
+    _write(write, _Output(native, write), io.BufferedWriter)
+
+
+def snapshot_writer(file: BinaryIO) -> object:
+    """Return the function to which `write_snapshot` has passed `file`, or None."""
+    raw = file.raw if type(file) is io.BufferedWriter else None
+    return raw.writer if isinstance(raw, _Output) else None
 
 
 def write_digest(write: Callable[[BinaryIO], object], native: _SnapshotOutput) -> None:
@@ -189,9 +195,9 @@ class _Input(io.RawIOBase):
 class _Output(io.RawIOBase):
     """The raw stream to which a state machine writes a snapshot."""
 
-    def __init__(self, native: _SnapshotOutput | io.BytesIO) -> None:
+    def __init__(self, native: _SnapshotOutput | io.BytesIO, writer: object = None) -> None:
         super().__init__()
-        self._native = native
+        self._native, self.writer = native, writer
         self.is_empty = True
 
     def writable(self) -> bool:

@@ -9,7 +9,7 @@ lazy from typing import Any, BinaryIO, ClassVar
 from .._functions import check_not_async, check_not_generator
 from .frozen_format import restore_raw
 from .native import At, _decode, _encode_state
-from .saving import call_restore, saved_state
+from .saving import call_restore, saved_state, snapshot_writer
 from .typed.codec import Codec, WholeState
 lazy from .typed.parts import copied_part, count_mutable
 
@@ -75,8 +75,10 @@ class StateMachine:
         state = saved_state(self)
         if self._raftcore_codec is None:
             file.write(_encode_state(state))
-        else:
-            file.write(_encode_typed_state(self, state, self._raftcore_codec))
+            return
+        # If the application calls this method, `verify` may compare its bytes with those of 0.1.9.
+        is_copy = getattr(snapshot_writer(file), "__func__", None) is StateMachine.save_to
+        file.write(_encode_typed_state(self, state, self._raftcore_codec, is_copy=is_copy))
 
     def restore_from(self, file: BinaryIO) -> None:
         """Read the state that `save_to` wrote. Override it as an alternative to `restore`.
@@ -273,7 +275,9 @@ def log_warning(text: str) -> None:
     logging.getLogger("raftcore").warning("%s", text)
 
 
-def _encode_typed_state(machine: StateMachine, state: object, codec: Codec) -> bytes:
+def _encode_typed_state(
+    machine: StateMachine, state: object, codec: Codec, *, is_copy: bool
+) -> bytes:
     """Encode a state with a codec. Raise TypeError if an object that is referenced from several
     places would be restored as separate copies."""
     # A state of plain values has the same bytes without the codec, and needs no slow search for
@@ -281,7 +285,7 @@ def _encode_typed_state(machine: StateMachine, state: object, codec: Codec) -> b
     with suppress(TypeError, ValueError):
         return _encode_state(state)
     if (copied := copied_part(state, is_kept_within=codec._checks_itself())) is None:
-        return _encode_state(state, codec=codec)
+        return _encode_state(state, codec=codec._raftcore_for_copies() if is_copy else codec)
     if codec._checks_itself():
         with suppress(TypeError):
             return _encode_state(WholeState(state), codec=codec)

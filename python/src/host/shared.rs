@@ -89,7 +89,7 @@ impl Shared {
             }
             let object = object.ok_or_else(closed)?;
             let result = function.bind(py).call1((&object,));
-            let encoded = result.and_then(|result| self.values.encode(&result));
+            let encoded = result.and_then(|result| self.values.encode_copy(&result));
             if self.is_sqlite.load(Ordering::Relaxed) {
                 let checked = object.call_method0(py, intern!(py, "_raftcore_check_transaction"));
                 self.has_lost_transaction.store(checked.is_err(), Ordering::Relaxed);

@@ -65,6 +65,11 @@ class Codec:
         """Return a lower bound for the bytes of `value` in a form, without encoding it."""
         return 0
 
+    def _raftcore_for_copies(self) -> Codec:
+        """Return the codec for values that are only decoded again: snapshots and the results of
+        reads. Its bytes may differ between releases, so members must never compare them."""
+        return self
+
     def _checks_itself(self) -> bool:
         """Return whether this codec's `encode` verifies that its output decodes correctly. If so,
         `encode` also accepts a `WholeState`, which wraps a whole state as one value."""

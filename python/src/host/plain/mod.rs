@@ -39,13 +39,18 @@ fn raw<'a>(value: &'a Bound<'_, PyAny>) -> Option<&'a [u8]> {
 #[derive(Default)]
 pub(crate) struct Values {
     codec: OnceLock<Py<PyAny>>,
+    /// The codec's variant for values whose bytes no member compares.
+    codec_for_copies: OnceLock<Py<PyAny>>,
 }
 
 impl Values {
     /// Uses the codec of this state machine from now on.
     pub(crate) fn use_codec_of(&self, machine: &Bound<'_, PyAny>) -> PyResult<()> {
-        if let Some(codec) = machine.getattr("_raftcore_codec")?.extract()? {
-            self.codec.get_or_init(|| codec);
+        let codec = machine.getattr("_raftcore_codec")?;
+        if !codec.is_none() {
+            let for_copies = codec.call_method0("_raftcore_for_copies")?;
+            self.codec.get_or_init(|| codec.unbind());
+            self.codec_for_copies.get_or_init(|| for_copies.unbind());
         }
         Ok(())
     }
@@ -58,18 +63,21 @@ impl Values {
         self.codec.get().map(|codec| codec.bind(py).clone())
     }
 
-    /// Encodes the result of a command or read. A list, dict or set that the result refers to twice
-    /// is written twice.
+    /// Encodes the result of a command. A list, dict or set that the result refers to twice is
+    /// written twice.
     ///
     /// # Errors
     /// Raises `TypeError`, with the path to the offending item, for a type that is neither a
     /// supported built-in type ("plain") nor known to the codec. Raises `ValueError` for a value
     /// that is nested too deeply or is too long.
     pub(crate) fn encode(&self, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
-        match raw(value) {
-            Some(raw) => Ok(raw.to_vec()),
-            None => Writer::new(Sharing::Ignore, self.codec(value.py())).marked(value),
-        }
+        encode_with(self.codec(value.py()), value)
+    }
+
+    /// Like [`encode`](Self::encode), for the result of a read. That is only decoded again, so the
+    /// codec may choose a shorter form.
+    pub(crate) fn encode_copy(&self, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
+        encode_with(self.codec_for_copies.get().map(|it| it.bind(value.py()).clone()), value)
     }
 
     /// Like [`encode`](Self::encode), but sorts the items of plain sets. If the command is too
@@ -169,6 +177,13 @@ impl Values {
         format_version: u32,
     ) -> Value<'py> {
         Reader::new(py, command_forms(format_version), self.codec(py)).whole(data)
+    }
+}
+
+fn encode_with<'py>(codec: Codec<'py>, value: &Bound<'py, PyAny>) -> PyResult<Vec<u8>> {
+    match raw(value) {
+        Some(raw) => Ok(raw.to_vec()),
+        None => Writer::new(Sharing::Ignore, codec).marked(value),
     }
 }
 

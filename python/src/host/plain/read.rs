@@ -1,10 +1,10 @@
 //! Decodes MessagePack to built-in Python values. The input is untrusted, including all length
 //! fields.
 
-use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::{IntoPyDict, PyBytes, PyDict, PyFrozenSet, PyInt, PyList, PySet, PyTuple};
+use pyo3::{IntoPyObjectExt, intern};
 use rmp::Marker;
 use rmp::decode;
 
@@ -206,7 +206,7 @@ impl<'py> Reader<'py> {
         if !contents.is_empty() {
             return Err(malformed("trailing bytes after a value"));
         }
-        let value = codec.call_method1("decode", (plain,))?;
+        let value = codec.call_method1(intern!(self.py, "decode"), (plain,))?;
         if place.is_key {
             value.hash()?;
         }

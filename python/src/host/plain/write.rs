@@ -256,7 +256,8 @@ impl<'py> Writer<'py> {
             let name = intern!(value.py(), "_raftcore_min_bytes");
             self.check_room(out, codec.call_method1(name, (value, form))?.extract()?)?;
         }
-        let plain = codec.call_method1("_encode_checked", (value, is_command, form, sorts_sets))?;
+        let name = intern!(value.py(), "_encode_checked");
+        let plain = codec.call_method1(name, (value, is_command, form, sorts_sets))?;
         let mut writer = Self { limit: self.limit, ..Self::new(Sharing::IgnoreAndSortSets, None) };
         extension(TYPED, out, |out| writer.value(&plain, out, depth))
     }
