@@ -153,7 +153,7 @@ coverage: ### which lines of raft-core the tests run; fails below 95 %: LINES=1 
 	tools/setup coverage
 	tools/coverage $(if $(LINES),--lines)
 
-bench: ## measure all beside the peers, 50 minutes: RESUME=1, WITHOUT=dragonboat; or one WORKLOAD=W1
+bench: ## measure all beside the peers, in an hour: RESUME=1, WITHOUT=dragonboat; or one WORKLOAD=W1
 	tools/setup bench
 	$(if $(WORKLOAD),$(or $(BENCH_$(WORKLOAD)),benches/bench.py $(WORKLOAD)),benches/measure.py) \
 		$(if $(RESUME),--resume) $(if $(WITHOUT),--without $(WITHOUT))

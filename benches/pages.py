@@ -9,7 +9,7 @@ import report
 from contenders import CONTENDERS
 from host.builds import RELEASE
 from host.loads import ON_LEADER, ONE_SLOW_DISK, RANDOM, TAILS, WAITING
-from host.variants import OWNERS_TASKS, WORKERS, WORKERS_THREADS
+from host.variants import COSTS, OWNERS_TASKS, WORKERS, WORKERS_TASKS, WORKERS_THREADS
 from record import Run
 from tables import grid, medians, number, prose, series, table
 from workloads import WORKLOADS
@@ -85,9 +85,19 @@ HOST_SECTIONS = {
         "Python's workers",
         """The leader's process, the owner, shares its group with
         [other Python processes](../docs/src/host-workers.md), which write 16 bytes through
-        `raftcore.connect`. Each thread has one write in flight, and a worker has one thread unless
-        its row says otherwise. The rows take turns, as above. CPU time is that of the three members
-        and the workers. With four workers, the latencies are those of the slowest.""",
+        `raftcore.connect`. Each thread or task has one write in flight, and a worker has one thread
+        unless its row says otherwise. The rows take turns, as above. CPU time is that of the three
+        members and the workers. With four workers, the latencies are those of the slowest.""",
+    ),
+    COSTS: (
+        COSTS,
+        """One process with a group of one member. Each row names a call and its baseline, which
+        take turns for {rounds} rounds. CPU time is that of the whole process. The dataclass has an
+        int, a str, a float and a bool, and is stored by `MsgspecCodec`; the dicts have the same
+        items. Saving is a snapshot of {cost_count:,} dataclasses. A round has as many commands, 256
+        in flight from asyncio tasks, or as many selects by primary key, in one read of a
+        `raftcore.sqlite.Database`. The baseline `sqlite3` runs the same statements in one
+        transaction, without a host.""",
     ),
     "failover under writes": (
         "Failover under writes",
@@ -168,12 +178,12 @@ HOST_SECTIONS = {
         at random times, as above. hashicorp/raft's read is again `Barrier`, which goes through the
         log. libraft has no reads, and so gets only the writes. Neither takes calls on a follower.
 
-        Each row is one measurement of {tails_seconds:g} s, after a warm-up of at most a second. The
-        table has the number of its calls, of which a thousandth lie above the 99.9th percentile.
-        One slow sync delays many calls, so that percentile rests on a few syncs, and varies from
-        run to run. To get so many calls, the rows "on the leader" are measured at the same time,
-        and then the others. They share the cores and the real disk, which raises the short
-        latencies.
+        Each row has the medians of {tails_runs} runs of {tails_seconds:g} s, with their range. A
+        run follows a warm-up of at most a second. The table has the number of its calls, of which a
+        thousandth lie above the 99.9th percentile. One slow sync delays many calls, so the high
+        percentiles rest on a few syncs, and vary from run to run: compare their ranges. To get so
+        many calls, the rows "on the leader" are measured at the same time, and then the others.
+        They share the cores and the real disk, which raises the short latencies.
 
         The tail is drawn for each sync, so a library that syncs more often meets it more often.
         hashicorp/raft syncs on the leader before it sends, so its calls wait for two in a row.
@@ -183,9 +193,9 @@ HOST_SECTIONS = {
     ),
     ONE_SLOW_DISK: (
         "Random calls when only the leader's disk is slow",
-        """The same load on the leader, for {one_slow_seconds:g} s. After the election, each sync of
-        the leader is held for {slow_ms} ms, and each of a follower for {delay_ms} ms. The two
-        followers are a quorum, so Raft does not require a write to wait for the slow disk.""",
+        """The same load on the leader, once for {one_slow_seconds:g} s. After the election, each
+        sync of the leader is held for {slow_ms} ms, and each of a follower for {delay_ms} ms. The
+        two followers are a quorum, so Raft does not require a write to wait for the slow disk.""",
     ),
 }
 
@@ -282,7 +292,8 @@ goes through the log, and so waits for a sync. Each library is tuned. Bold is a 
 figure, even where the ranges of the rounds overlap, and a dash means not measured. raftcore packs
 waiting commands into one log entry. If their users write such code, the others reach these
 writes/s: {batchers}. In Python, a write takes {asyncio} µs of CPU time with 256 asyncio tasks in
-the host's process, and {workers} µs from four [workers](host-workers.md) with four threads each."""
+the host's process, and {workers} µs from four [workers](host-workers.md) with four threads each.
+From 256 tasks of one worker, it takes {workers_tasks} µs."""
 GUIDE_CORE = """**The core** commits entries of 128 bytes on three members in one process, without a
 disk. The figures are CPU time, and "encoded" includes serializing and parsing the messages. libraft
 sends {late:.0f} messages for an entry, and its followers apply it a round later; we send
@@ -568,7 +579,11 @@ def overview(run: Run) -> str:
     host, core = (run["parts"][name]["results"] for name in ("host", "core"))
     costs = {
         key: number(medians(host["tables"][WORKERS][label])["cpu"])
-        for key, label in (("asyncio", OWNERS_TASKS), ("workers", WORKERS_THREADS))
+        for key, label in (
+            ("asyncio", OWNERS_TASKS),
+            ("workers", WORKERS_THREADS),
+            ("workers_tasks", WORKERS_TASKS),
+        )
     }
     parts = [
         prose(GUIDE_HOST, batchers=batchers(host["tables"]), **costs, **host["settings"]),

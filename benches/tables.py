@@ -15,6 +15,8 @@ COLUMNS = {
     "rate": "calls/s",
     "write_rate": "of them writes/s",
     "cpu": "CPU a call, us",
+    "baseline": "the baseline's, us",
+    "of baseline": "CPU / the baseline's",
     "workers": "kernel workers, us",
     "p50": "median, ms",
     "p99": "99 %, ms",
@@ -56,7 +58,8 @@ COLUMNS = {
     "peak_mb": "peak memory, MB",
 }
 SHOWN_WITH_RANGE = {"rate", "p50", "p99", "p50 of lone", "p50_us", "ratio"}
-SHOWN_WITH_RANGE |= {"read_p99", "write_p99"}
+SHOWN_WITH_RANGE |= {"read_p99", "write_p99", "read_p999", "write_p999", "of baseline"}
+SUMMED = {"fails", "moved"}
 HIDDEN_IF_ZERO = {"fails", "awake", "workers", "moved"}
 
 
@@ -88,9 +91,10 @@ class Results:
 
 
 def medians(rounds: Rounds) -> Figures:
-    """Returns the median of each metric over all rounds. Failed calls are summed instead."""
+    """Returns the median of each metric over all rounds. Failed calls and changes of the leader
+    are summed instead."""
     return {
-        key: (sum if key == "fails" else statistics.median)([one[key] for one in rounds])
+        key: (sum if key in SUMMED else statistics.median)([one[key] for one in rounds])
         for key in rounds[0]
     }
 

@@ -53,6 +53,8 @@ SETTINGS = dict.fromkeys(
         "slow_ms",
         "uneven_rate",
         "tails_seconds",
+        "tails_runs",
+        "cost_count",
         "one_slow_seconds",
     ],
     5,
@@ -148,6 +150,12 @@ def whole_run() -> record.Run:
             variants.ONE_WORKER: [{"rate": 1000, "cpu": 900, "p50": 0.75}],
             variants.FOUR_WORKERS: [{"rate": 3000, "cpu": 800, "p50": 1}],
             variants.WORKERS_THREADS: [{"rate": 4000, "cpu": 750, "p50": 4}],
+            variants.WORKERS_TASKS: [{"rate": 30_000, "cpu": 35, "p50": 8}],
+        },
+        variants.COSTS: {
+            "a select; sqlite3": [
+                {"cpu": cpu, "baseline": 2, "of baseline": cpu / 2} for cpu in (4, 6, 7)
+            ]
         },
         loads.TAILS: uneven,
         loads.ONE_SLOW_DISK: uneven,
@@ -264,6 +272,17 @@ class Pages(unittest.TestCase):
         self.assertIn("| four workers | 3,000 | 800 | 1 |", texts["benches/RESULTS-host.md"])
         overview = " ".join(texts[publish.OVERVIEW].split())
         self.assertRegex(overview, r"takes 25 µs [^.]* asyncio [^.]* 750 µs from four \[workers")
+
+    def test_pythons_costs_are_published_beside_their_baselines(self) -> None:
+        page = publish.texts(whole_run())["benches/RESULTS-host.md"]
+        self.assertIn("| a select; sqlite3 | 6 | 2 | 3 (2\N{EN DASH}3.5) |", page)
+
+    def test_disks_with_tails_are_published_with_the_range_of_their_runs(self) -> None:
+        run = whole_run()
+        runs = [{"write_p99": p99, "moved": p99 == 89} for p99 in (43, 89, 60)]
+        run["parts"]["host"]["results"]["tables"][loads.TAILS] = {"raftcore, on the leader": runs}
+        page = publish.texts(run)["benches/RESULTS-host.md"]
+        self.assertIn("| raftcore, on the leader | 60 (43\N{EN DASH}89) | 1 |", page)
 
     def test_pysyncobj_is_published_with_the_warning_that_it_does_not_sync(self) -> None:
         texts = publish.texts(whole_run())

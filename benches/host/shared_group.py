@@ -8,7 +8,15 @@ from pathlib import Path
 from builds import WORKER
 from members import Cluster, Member, Turn, take_turns
 from tables import Results
-from variants import FOUR_WORKERS, ONE_WORKER, OWNERS_TASKS, OWNERS_THREAD, WORKERS, WORKERS_THREADS
+from variants import (
+    FOUR_WORKERS,
+    ONE_WORKER,
+    OWNERS_TASKS,
+    OWNERS_THREAD,
+    WORKERS,
+    WORKERS_TASKS,
+    WORKERS_THREADS,
+)
 
 CONTENDER = "raftcore-python"
 PORT = 7690
@@ -48,6 +56,7 @@ class SharedGroup(Cluster):
             ONE_WORKER: turn(self.workers[:1], "blocking 1 16"),
             FOUR_WORKERS: turn(self.workers, "blocking 1 16"),
             WORKERS_THREADS: turn(self.workers, "blocking 4 16"),
+            WORKERS_TASKS: turn(self.workers[:1], "write 256 16"),
         }
 
 

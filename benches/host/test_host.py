@@ -249,6 +249,16 @@ class UnevenDisks(unittest.TestCase):
         self.assertEqual(self.files(), ["2 1 50 200"] * 3)
         self.cluster.measure.assert_called_with({self.members[0]: "random read 100 100 1 100"})
 
+    def test_disks_with_tails_get_several_runs_with_other_arrivals(self) -> None:
+        results = Results({})
+        with mock.patch("uneven_disks.Cluster") as made, mock.patch.object(results, "show"):
+            made.return_value.__enter__.return_value = self.cluster
+            uneven_disks.measure(results, ["libraft"], self.disks, rounds=5, seconds=1)
+        orders = [order for it in self.cluster.measure.mock_calls for order in it.args[0].values()]
+        self.assertEqual([order.split()[4] for order in orders], ["1", "2", "3", "1"])
+        runs = [len(line) for lines in results.tables.values() for line in lines.values()]
+        self.assertEqual(runs, [3, 1])
+
     def test_a_row_says_if_the_leader_has_changed(self) -> None:
         self.cluster.leader.side_effect = self.members[:2]
         self.assertEqual(self.measure(uneven_disks.LOADS[2])["moved"], 1)

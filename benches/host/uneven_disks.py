@@ -44,13 +44,16 @@ class Load(NamedTuple):
     followers_disk: Disk
     length: int
     """The time of the measurement, as a multiple of a round's time in the other tables."""
+    runs: int = 1
 
 
 # A 99.9th percentile needs thousands of calls, and with tails about a hundred slow syncs.
 TAILS_LENGTH, SLOW_LENGTH = 100, 50
+# Even the 99th percentile of one run with tails can be twice that of the next.
+TAILS_RUNS = 3
 LOADS = [
-    Load(TAILS, ON_LEADER, WITH_TAILS, WITH_TAILS, TAILS_LENGTH),
-    Load(TAILS, ON_FOLLOWER, WITH_TAILS, WITH_TAILS, TAILS_LENGTH),
+    Load(TAILS, ON_LEADER, WITH_TAILS, WITH_TAILS, TAILS_LENGTH, TAILS_RUNS),
+    Load(TAILS, ON_FOLLOWER, WITH_TAILS, WITH_TAILS, TAILS_LENGTH, TAILS_RUNS),
     Load(ONE_SLOW_DISK, ON_LEADER, SLOW, USUAL, SLOW_LENGTH),
 ]
 
@@ -60,13 +63,14 @@ def programs(names: Collection[str]) -> list[str]:
     return ["slow-syncs", *(program for name, program in CONTENDERS.items() if name in names)]
 
 
-def settings(seconds: float) -> Figures:
+def settings(rounds: int, seconds: float) -> Figures:
     """The numbers that the description of the method names."""
     return {
         **WITH_TAILS._asdict(),
         "slow_ms": SLOW.delay_ms,
         "uneven_rate": RATE,
         "tails_seconds": TAILS_LENGTH * seconds,
+        "tails_runs": min(TAILS_RUNS, rounds),
         "one_slow_seconds": SLOW_LENGTH * seconds,
     }
 
@@ -78,34 +82,37 @@ def set_disk(member: Member, disk: Disk, disks: Path) -> None:
     draft.replace(draft.with_suffix(""))
 
 
-def measure_one(name: str, cluster: Cluster, load: Load, disks: Path, seconds: float) -> Figures:
+def measure_one(
+    name: str, cluster: Cluster, load: Load, disks: Path, seconds: float, seed: int = 1
+) -> Figures:
     caller = leader = cluster.leader()
     for member in cluster.members:
         set_disk(member, load.leaders_disk if member is leader else load.followers_disk, disks)
     if load.caller == ON_FOLLOWER:
         caller = next(member for member in cluster.members if member is not leader)
-    found = cluster.measure({caller: f"random read {RATE} {RATE} 1 {load.length * seconds}"})
+    found = cluster.measure({caller: f"random read {RATE} {RATE} {seed} {load.length * seconds}"})
     check_delayed(name, found, USUAL.delay_ms)
     shown = {key: value for key, value in (found | add_up([found])).items() if key in SHOWN}
     return shown | {"fails": found["fails"], "moved": int(cluster.leader() is not leader)}
 
 
 def measure_load(
-    results: Results, load: Load, clusters: Mapping[str, Cluster], disks: Path, seconds: float
-) -> None:
+    load: Load, clusters: Mapping[str, Cluster], disks: Path, seconds: float, seed: int
+) -> dict[str, Figures]:
     """Measures all contenders at the same time: in turns they would get too few calls."""
     with ThreadPoolExecutor(len(CONTENDERS)) as pool:
         found = {
-            name: pool.submit(measure_one, name, cluster, load, disks, seconds)
+            name: pool.submit(measure_one, name, cluster, load, disks, seconds, seed)
             for name, cluster in clusters.items()
             if load.caller == ON_LEADER or name in FORWARDING
         }
-    for name, figures in found.items():
-        results.add(load.table, f"{name}, {load.caller}", [figures.result()])
+    return {name: figures.result() for name, figures in found.items()}
 
 
-def measure(results: Results, names: Collection[str], folder: Path, seconds: float) -> None:
-    results.settings |= settings(seconds)
+def measure(
+    results: Results, names: Collection[str], folder: Path, rounds: int, seconds: float
+) -> None:
+    results.settings |= settings(rounds, seconds)
     disks = folder / "disks"
     disks.mkdir(parents=True)
     delayer = [str(SLOW_SYNCS), "-d", str(disks), str(USUAL.delay_ms)]
@@ -119,7 +126,10 @@ def measure(results: Results, names: Collection[str], folder: Path, seconds: flo
         for cluster in clusters.values():
             cluster.leader()
         for load in LOADS:
-            measure_load(results, load, clusters, disks, seconds)
+            seeds = range(1, 1 + min(load.runs, rounds))
+            runs = [measure_load(load, clusters, disks, seconds, seed) for seed in seeds]
+            for name in runs[0]:
+                results.add(load.table, f"{name}, {load.caller}", [run[name] for run in runs])
     for table in (TAILS, ONE_SLOW_DISK):
         if table in results.tables:
             results.show(table)

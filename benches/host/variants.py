@@ -9,6 +9,9 @@ WORKERS = "Python's workers"
 OWNERS_THREAD, OWNERS_TASKS = "the owner, one thread", "the owner, 256 asyncio tasks"
 ONE_WORKER, FOUR_WORKERS = "one worker", "four workers"
 WORKERS_THREADS = "four workers, four threads each"
+WORKERS_TASKS = "one worker, 256 asyncio tasks"
+# The table of `python_costs.py`.
+COSTS = "Python's typed values and SQLite"
 
 
 def orders_of(name: str, order: str) -> dict[str, str]:

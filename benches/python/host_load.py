@@ -11,7 +11,7 @@ import sys
 import time
 from contextlib import AsyncExitStack
 
-from load import blocking, report, say
+from load import Clock, blocking, many, say
 
 import raftcore
 from raftcore import aio
@@ -32,53 +32,6 @@ class Counter(raftcore.StateMachine):
 
     def restore(self, snapshot):
         self.value = snapshot
-
-
-class Clock:
-    """Counts the calls that complete between the end of the warm-up and the end of the
-    measurement."""
-
-    def __init__(self, seconds):
-        self.begin = time.perf_counter() + seconds / 2
-        self.end = self.begin + seconds
-        self.took = []
-        self.is_counting = False
-
-    def count(self, start):
-        """Record a call that began at `start`. Returns whether to continue."""
-        now = time.perf_counter()
-        if start >= self.begin and not self.is_counting:
-            self.is_counting = True
-            say({"begin": True})
-        if now >= self.end:
-            return False
-        if self.is_counting:
-            self.took.append(now - start)
-        return True
-
-    def report(self):
-        # In a very short measurement, a single call can outlast all of it.
-        if not self.is_counting:
-            say({"begin": True})
-        say({"end": True})
-        report(self.took, self.end - self.begin)
-
-
-async def many(group, flight, command, seconds):
-    clock = Clock(seconds)
-
-    async def call():
-        start = time.perf_counter()
-        while clock.count(start):
-            start = time.perf_counter()
-            await (
-                group.read(lambda counter: counter.value)
-                if command is None
-                else group.propose(command)
-            )
-
-    await asyncio.gather(*(call() for _ in range(flight)))
-    clock.report()
 
 
 def one(group, command, seconds):

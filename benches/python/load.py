@@ -1,10 +1,12 @@
-"""What the host's benchmark programs in Python share: how they answer, and a load of threads."""
+"""What the host's benchmark programs in Python share: how they answer, and their loads."""
 
+import asyncio
 import json
 import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
 
 def say(what: object) -> None:
@@ -45,3 +47,51 @@ def blocking(propose: Callable[[bytes], object], threads: int, size: int, second
         elapsed = time.perf_counter() - began
         say({"end": True})
     report([one for writer in writers for one in writer.result()], elapsed)
+
+
+class Clock:
+    """Counts the calls that complete between the end of the warm-up and the end of the
+    measurement."""
+
+    def __init__(self, seconds: float) -> None:
+        self.begin = time.perf_counter() + seconds / 2
+        self.end = self.begin + seconds
+        self.took: list[float] = []
+        self.is_counting = False
+
+    def count(self, start: float) -> bool:
+        """Record a call that began at `start`. Returns whether to continue."""
+        now = time.perf_counter()
+        if start >= self.begin and not self.is_counting:
+            self.is_counting = True
+            say({"begin": True})
+        if now >= self.end:
+            return False
+        if self.is_counting:
+            self.took.append(now - start)
+        return True
+
+    def report(self) -> None:
+        # In a very short measurement, a single call can outlast all of it.
+        if not self.is_counting:
+            say({"begin": True})
+        say({"end": True})
+        report(self.took, self.end - self.begin)
+
+
+async def many(group: Any, flight: int, command: bytes | None, seconds: float) -> None:
+    """Measures tasks that each make one call at a time. Without a command, they read."""
+    clock = Clock(seconds)
+
+    async def call() -> None:
+        start = time.perf_counter()
+        while clock.count(start):
+            start = time.perf_counter()
+            await (
+                group.read(lambda counter: counter.value)
+                if command is None
+                else group.propose(command)
+            )
+
+    await asyncio.gather(*(call() for _ in range(flight)))
+    clock.report()
