@@ -62,7 +62,7 @@ def play(workload, variant, contenders, rounds, smoke):
             raise SystemExit(f"bench: the checksum of the entries that {contender.name} applied "
                              "differs between rounds")
         values = {name: [figures[name] for figures in runs] for name in runs[0]}
-        by_round = {name: times_ours(runs, seen.get(report.OURS), name) for name in values}
+        by_round = {name: times_ours(runs, seen.get(workload.base), name) for name in values}
         if contender.build.counted and not workload.name.startswith("W9"):
             counted = figures_of(call(contender.build.counted, workload, variant, contender,
                                       smoke))
@@ -77,7 +77,7 @@ def play(workload, variant, contenders, rounds, smoke):
 
 
 def times_ours(runs, ours, metric):
-    """Divides a contender's result by raftcore's in each round, and returns the median of these
+    """Divides a contender's result by the base's in each round, and returns the median of these
     ratios. A temporary slowdown affects both contenders of a round, so this is more stable than the
     ratio of the medians."""
     pairs = [(one[metric], our[metric]) for one, our in zip(runs, ours or []) if metric in our]

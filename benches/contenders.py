@@ -198,13 +198,17 @@ RAFT_RS = Cargo.of("bench-raft-rs")
 C_RAFT = Gcc.of("c-raft")
 NEW_C_RAFT = NewLibraft.of("c-raft-step")
 WITH_GROWTH = frozenset(["W1", "W2", "W3", "W4", "W5", "W8", "W9"])
+OF_GO = frozenset(["W1", "W2", "W3", "W4", "W5", "W8", "W10", "W11"])
 
 CONTENDERS = [
     Contender("raftcore", "raft-core, its MemoryStorage", CORE, workloads=WITH_GROWTH),
     Contender("raftcore-c", "libraftcore through raftcore.h", Gcc.of("raftcore-c"),
               workloads=frozenset(["W1", "W2", "W3", "W4", "W8"])),
-    Contender("raftcore-go", "libraftcore through its Go module", GO),
-    Contender("raftcore-go-coalesce", "the same, with CoalesceAppends", GO, ("coalesce=1",),
+    Contender("raftcore-go", "libraftcore through its Go module, with its MemoryStorage", GO,
+              workloads=OF_GO),
+    Contender("raftcore-go-own", "the same, with the storage that etcd-raft has", GO,
+              ("storage=own",), frozenset(["W10", "W11"])),
+    Contender("raftcore-go-coalesce", "raftcore-go with CoalesceAppends", GO, ("coalesce=1",),
               frozenset(["W1", "W2"])),
     Contender("raftcore-go-bytes", "the same, with CoalesceAppends and messages as bytes", GO,
               ("coalesce=1", "form=bytes"), frozenset(["W2", "W5"])),
@@ -215,7 +219,7 @@ CONTENDERS = [
               RAFT_RS, ("storage=best", "batch_append=1"), frozenset(["W1", "W2", "W4"])),
     Contender("openraft", "openraft 0.10.2, with its tasks and channels: its engine is private",
               Cargo.of("bench-openraft"), workloads=frozenset(["W1", "W4"])),
-    Contender("etcd-raft", "go.etcd.io/raft/v3 3.7.0", Go.of("etcd37")),
+    Contender("etcd-raft", "go.etcd.io/raft/v3 3.7.0", Go.of("etcd37"), workloads=OF_GO),
     Contender("etcd-raft-3.6", "go.etcd.io/raft/v3 3.6.0", Go.of("etcd36")),
     Contender("c-raft", "libraft 0.15, a heartbeat after each batch: like for like", C_RAFT,
               ("flush=1",), frozenset(["W1", "W4"])),

@@ -11,9 +11,9 @@ from typing import Any, NamedTuple
 import pages
 import report
 from record import Run
-from report import OURS
 from tables import Rounds, number, prose, series
 
+OURS = "raftcore"
 PICTURE = "docs/src/plots/host.svg"
 TEXT = """This is the host beside the best other library in C and in Go, in three processes on one
 machine that sync every write; each has its fastest calls and options, and the peers also get a

@@ -21,7 +21,7 @@ from record import ROOT, Run
 
 SMOKE_RUNS = ROOT / "target" / "bench-smoke"
 COMMANDS = {
-    "core": "bench.py W1 W2 W3 W4 W5 W8 W9",
+    "core": "bench.py W1 W2 W3 W4 W5 W8 W9 W10 W11",
     "services": "bench.py W7",
     "host": "host/run",
     "groups": "host/groups",

@@ -14,10 +14,11 @@ from record import Run
 from tables import grid, medians, number, prose, series, table
 from workloads import WORKLOADS
 
-CORE = """One process and one thread, without network and disk. [README.md](README.md#the-workloads)
-defines the workloads. The contenders take turns. Times are CPU time of the process, for all members
-together: the medians of the rounds, with their range. A ratio is that of the medians; in brackets
-stands the median of the ratios round by round. Allocations are counted in a run of their own."""
+CORE = """One process without network and disk, and one thread except in W11.
+[README.md](README.md#the-workloads) defines the workloads. The contenders take turns. Times are CPU
+time of the process, for all members together: the medians of the rounds, with their range. A ratio
+is that of the medians; in brackets stands the median of the ratios round by round. Allocations are
+counted in a run of their own."""
 
 SERVICES = """Three processes on the loopback, with every write synced to the disk.
 [README.md](README.md#the-services) defines the workload. The contenders take turns, and the table

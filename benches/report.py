@@ -7,7 +7,6 @@ from typing import Any
 from tables import grid
 from workloads import METRICS
 
-OURS = "raftcore"
 Row = dict[str, Any]
 
 
@@ -28,12 +27,12 @@ def cell(row):
     return middle if low == high else f"{middle} ({low}–{high})"
 
 
-def ratio(row, ours):
-    """Formats a contender's result relative to raftcore's: the ratio of the medians, followed in
+def ratio(row, base):
+    """Formats a contender's result relative to the base's: the ratio of the medians, followed in
     parentheses by the median of the per-round ratios."""
-    if not row or not ours or not ours["median"]:
+    if not row or not base or not base["median"]:
         return ""
-    of_medians, by_round = row["median"] / ours["median"], row.get("by_round")
+    of_medians, by_round = row["median"] / base["median"], row.get("by_round")
     return f"{of_medians:.2f} ({by_round:.2f})" if by_round else f"{of_medians:.2f}"
 
 
@@ -49,19 +48,20 @@ def heading(workload) -> str:
 
 
 def table(workload, rows):
-    """A table of the medians with their ranges, and each contender's time relative to raftcore."""
+    """A table of the medians with their ranges, and each contender's time relative to that of
+    the workload's base."""
     lines = [(title, pick(rows, workload.name, variant, metric))
              for title, variant, metric in lines_of(workload)]
     names = list(dict.fromkeys(name for _, found in lines for name in found))
     text = [grid(["median (range)", *names],
                  [[title, *(cell(found.get(name)) for name in names)] for title, found in lines])]
-    others = [name for name in names if name != OURS]
-    if OURS in names and others:
+    others = [name for name in names if name != workload.base]
+    if workload.base in names and others:
         ratios = []
         for title, found in lines:
-            ours = found.get(OURS)
-            ratios.append([title, *(ratio(found.get(name), ours) for name in others)])
-        text.append(grid([f"times {OURS} (round by round)", *others], ratios))
+            base = found.get(workload.base)
+            ratios.append([title, *(ratio(found.get(name), base) for name in others)])
+        text.append(grid([f"times {workload.base} (round by round)", *others], ratios))
     allocations = allocation_lines(workload, rows)
     if allocations:
         names = list(dict.fromkeys(name for _, found in allocations for name in found))

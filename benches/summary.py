@@ -25,26 +25,27 @@ OF_HOST = [
     (SMALL, "rate", "raftcore-go, asynchronous", "raftcore"),
     (READS, "rate", "raftcore-go", "raftcore"),
 ]
-# The workloads in which each Go contender is compared with etcd's raft 3.6. A list has the goal for
-# the ratio in each variant of the workload, or None.
-OF_GO: dict[str, dict[str, list[float | None]]] = {
-    "raftcore-go": {"W1": [], "W2": []},
-    "raftcore-go-coalesce": {"W1": [], "W2": []},
-    "raftcore-replace-3.6": {"W1": [], "W2": []},
-    "raftcore-go-bytes": {"W2": [None, 0.75, 0.75], "W5": [1, 1, 1]},
+# The workloads in which a Go contender is compared with a version of etcd's raft. A list has the
+# goal for the ratio in each variant of the workload, or None.
+OF_GO: dict[tuple[str, str], dict[str, list[float | None]]] = {
+    ("raftcore-go", "etcd-raft-3.6"): {"W1": [], "W2": []},
+    ("raftcore-go-coalesce", "etcd-raft-3.6"): {"W1": [], "W2": []},
+    ("raftcore-replace-3.6", "etcd-raft-3.6"): {"W1": [], "W2": []},
+    ("raftcore-go-bytes", "etcd-raft-3.6"): {"W2": [None, 0.75, 0.75], "W5": [1, 1, 1]},
+    ("raftcore-go-own", "etcd-raft"): {"W10": [0.9, 0.5, 1.1, 0.6, 1, 1], "W11": [0.8, 0.5, 0.7]},
 }
 # The figures in which this tree is compared with the last release, in each table that has them.
 OF_RELEASE = ["rate", "cpu", "p50", "failover"]
 
 
 def of_go(rows: list[dict]) -> Iterator[list[str]]:
-    for name, goals in OF_GO.items():
+    for (name, peer), goals in OF_GO.items():
         for workload in (workload for workload in WORKLOADS if workload.name in goals):
             for variant, goal in zip_longest(workload.variants, goals[workload.name]):
                 found = report.pick(rows, workload.name, variant, workload.metric)
-                pairs = zip(found[name]["rounds"], found["etcd-raft-3.6"]["rounds"])
+                pairs = zip(found[name]["rounds"], found[peer]["rounds"])
                 yield [
-                    f"{workload.name} {variant}: CPU of {name} / etcd-raft-3.6",
+                    f"{workload.name} {variant}: CPU of {name} / {peer}",
                     with_range([ours / theirs for ours, theirs in pairs])
                     + (f"; goal {goal:g}" if goal else ""),
                 ]

@@ -67,6 +67,7 @@ def of_workloads(names: list[str]) -> dict:
         "raft-rs": 90.0,
         "raft-rs-best": 70.0,
         "raftcore-go": 300.0,
+        "raftcore-go-own": 150.0,
         "raftcore-go-coalesce": 250.0,
         "raftcore-go-bytes": 100.0,
         "raftcore-replace-3.6": 640.0,
@@ -168,7 +169,8 @@ def whole_run() -> record.Run:
         "log": dict.fromkeys(["Batches of 1", *pages.LOG_SECTIONS], {"floor": [{"p50_us": 9}]}),
     }
     results = {name: {"settings": SETTINGS, "tables": found} for name, found in tables.items()}
-    results |= {"core": of_workloads(["W1", "W2", "W5"]), "services": of_workloads(["W7"])}
+    results["core"] = of_workloads(["W1", "W2", "W5", "W10", "W11"])
+    results["services"] = of_workloads(["W7"])
     parts = {
         name: {"origin": ORIGIN, "seconds": 60, "others": 1, "results": found}
         for name, found in results.items()
@@ -284,6 +286,14 @@ class Pages(unittest.TestCase):
         page = publish.texts(run)["benches/RESULTS-host.md"]
         self.assertIn("| raftcore, on the leader | 60 (43\N{EN DASH}89) | 1 |", page)
 
+    def test_go_with_its_own_storage_is_published_as_a_multiple_of_etcds_time(self) -> None:
+        page = publish.texts(whole_run())["benches/RESULTS.md"]
+        for title in ("RawNode", "Node"):
+            section = page.partition(f"Go with its own storage: {title}")[2].partition("##")[0]
+            head, _, row, *_ = section.partition("| times etcd-raft ")[2].splitlines()
+            column = head.split(" | ").index("raftcore-go-own")
+            self.assertEqual(row.split(" | ")[column], "0.75")
+
     def test_pysyncobj_is_published_with_the_warning_that_it_does_not_sync(self) -> None:
         texts = publish.texts(whole_run())
         self.assertRegex(texts[publish.OVERVIEW], r"PySyncObj.*does not sync.* 40 writes/s")
@@ -371,6 +381,7 @@ class Pages(unittest.TestCase):
             "W2 batch=1: CPU of raftcore-go / etcd-raft-3.6 | 0.75 |",
             "W2 batch=1: CPU of raftcore-go-bytes / etcd-raft-3.6 | 0.25 |",
             "W2 batch=16: CPU of raftcore-go-bytes / etcd-raft-3.6 | 0.25; goal 0.75 |",
+            "W11 writers=256: CPU of raftcore-go-own / etcd-raft | 0.75; goal 0.7 |",
             "rate of raftcore / floor | 0.5 |",
             f"one writer, 16 bytes: rate of raftcore / {RELEASE} | 0.8 |",
             f"1 KiB: rate of raftcore / {RELEASE} | 0.8 |",

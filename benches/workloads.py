@@ -20,6 +20,7 @@ class Workload:
     variants: tuple  # strings of name=value arguments, which also label the report's rows
     fixed: str = ""  # arguments that are passed with every variant
     rounds: int = 3
+    base: str = "raftcore"  # the contender by whose results the others' are divided
 
 
 def unit(metric):
@@ -56,6 +57,7 @@ SERVICE_METRICS = [f"{metric}_c{clients}"
 
 ENTRIES = "entries=100000"
 BATCHES = ("batch=1", "batch=16", "batch=256")
+LARGE = "payload=65536 entries=4000 compact=16"
 WORKLOADS = [
     Workload("W1", "W1 commit pipeline, three members, 128 bytes", "commit", "cpu_ns_per_entry",
              (*BATCHES, "batch=16 mode=each", "batch=256 mode=each", "batch=16 compact=0"),
@@ -71,6 +73,12 @@ WORKLOADS = [
     Workload("W8", "W8 linearizable reads", "reads", "cpu_ns_per_read",
              (*BATCHES, "batch=1 lease=1")),
     *growth(),
+    Workload("W10", "W10 Go with its own storage: RawNode", "commit", "cpu_ns_per_entry",
+             ("batch=1", "batch=256", "batch=1 async=1", "batch=256 async=1", LARGE,
+              f"{LARGE} async=1"), "entries=50000", rounds=5, base="etcd-raft"),
+    Workload("W11", "W11 Go with its own storage: Node", "nodes", "cpu_ns_per_entry",
+             ("writers=1", "writers=1 burst=256", "writers=256"), "entries=20480", rounds=5,
+             base="etcd-raft"),
     Workload("W7", "W7 three nodes of a service", "services", "writes_per_s", ("store=disk",),
              "seconds=1"),
 ]

@@ -2,117 +2,41 @@
 package main
 
 import (
-	"io"
-	"log"
 	"math"
 
+	"github.com/raftcore/raftcore/benches/go/api37"
 	"github.com/raftcore/raftcore/benches/go/harness"
 	"go.etcd.io/raft/v3"
-	pb "go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
 )
 
-type message = *pb.Message
-
-// storage is an in-memory log of a group with fixed initial members.
-type storage struct {
-	*raft.MemoryStorage
-	members *pb.ConfState
-}
-
-func (s *storage) InitialState() (*pb.HardState, *pb.ConfState, error) {
-	hard, _, err := s.MemoryStorage.InitialState()
-	return hard, s.members, err
-}
-
-type member struct {
-	*raft.RawNode
-	id    uint64
-	store *storage
-}
-
-func newMember(id uint64, setup harness.Setup) harness.Member[message] {
-	members := &pb.ConfState{}
-	for voter := uint64(1); voter <= setup.Voters; voter++ {
-		members.Voters = append(members.Voters, voter)
-	}
-	store := &storage{raft.NewMemoryStorage(), members}
+func configure(id uint64, setup harness.Setup) (*raft.Config, api37.Storage) {
+	store := api37.OwnStorage(setup.Voters)
 	config := &raft.Config{
 		ID: id, ElectionTick: setup.ElectionTicks, HeartbeatTick: setup.HeartbeatTicks,
 		Storage: store, MaxSizePerMsg: setup.MaxMessageBytes,
 		MaxCommittedSizePerReady: math.MaxUint64, MaxInflightMsgs: setup.MaxInflight,
-		CheckQuorum: setup.Lease,
-		Logger:      quiet{&raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}},
+		CheckQuorum: setup.Lease, AsyncStorageWrites: setup.Async, Logger: api37.Quiet,
 	}
 	if setup.Lease {
 		config.ReadOnlyOption = raft.ReadOnlyLeaseBased
 	}
+	return config, store
+}
+
+func newMember(id uint64, setup harness.Setup) harness.Member[api37.Message] {
+	config, store := configure(id, setup)
 	node, err := raft.NewRawNode(config)
-	must(err)
-	return &member{node, id, store}
+	api37.Must(err)
+	return &api37.Member{RawNode: node, ID: id, Store: store, Async: setup.Async}
 }
 
-func (m *member) Campaign()                { must(m.RawNode.Campaign()) }
-func (m *member) Propose(payload []byte)   { must(m.RawNode.Propose(payload)) }
-func (m *member) Step(message message)     { must(m.RawNode.Step(message)) }
-func (m *member) Compact(index uint64)     { must(m.store.MemoryStorage.Compact(index)) }
-func (m *member) ReadIndex(context []byte) { m.RawNode.ReadIndex(context) }
-func (m *member) IsLeader() bool           { return m.BasicStatus().RaftState == raft.StateLeader }
-
-func (m *member) ProposeMany(payloads [][]byte) {
-	entries := make([]*pb.Entry, len(payloads))
-	for i, payload := range payloads {
-		entries[i] = &pb.Entry{Data: payload}
-	}
-	must(m.RawNode.Step(&pb.Message{Type: pb.MsgProp.Enum(), From: &m.id, Entries: entries}))
+func newNode(id uint64, setup harness.Setup) harness.Node[api37.Message] {
+	config, store := configure(id, setup)
+	return api37.Node{Node: raft.RestartNode(config), Store: store}
 }
-
-func (m *member) StepEncoded(encoded []byte) {
-	decoded := &pb.Message{}
-	must(proto.Unmarshal(encoded, decoded))
-	must(m.RawNode.Step(decoded))
-}
-
-func encode(message message) []byte {
-	encoded, err := proto.Marshal(message)
-	must(err)
-	return encoded
-}
-
-func (m *member) HandleReady(out *harness.Out[message]) {
-	ready := m.Ready()
-	must(m.store.Append(ready.Entries))
-	if !raft.IsEmptyHardState(ready.HardState) {
-		must(m.store.SetHardState(ready.HardState))
-	}
-	for _, message := range ready.Messages {
-		out.Send(message.GetTo(), message)
-	}
-	for _, entry := range ready.CommittedEntries {
-		out.Apply(entry.GetIndex(), entry.GetData())
-	}
-	for _, read := range ready.ReadStates {
-		out.AnswerRead(read.Index)
-	}
-	m.Advance(ready)
-}
-
-func must(err error) {
-	if err != nil {
-		panic(err)
-	}
-}
-
-// quiet is a logger that discards messages without formatting them.
-type quiet struct{ *raft.DefaultLogger }
-
-func (quiet) Debug(...any)            {}
-func (quiet) Debugf(string, ...any)   {}
-func (quiet) Info(...any)             {}
-func (quiet) Infof(string, ...any)    {}
-func (quiet) Warning(...any)          {}
-func (quiet) Warningf(string, ...any) {}
 
 func main() {
-	harness.Main(&harness.Library[message]{New: newMember, Encode: encode})
+	harness.Main(&harness.Library[api37.Message]{
+		New: newMember, NewNode: newNode, Encode: api37.Encode,
+	})
 }

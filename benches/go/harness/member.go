@@ -11,6 +11,8 @@ type Setup struct {
 	MaxMessageBytes uint64
 	MaxInflight     int
 	Lease           bool
+	// Whether storage writes are asynchronous.
+	Async bool
 }
 
 // Member is one group member, implemented with the Raft library under test. M is that library's
@@ -35,6 +37,8 @@ type Member[M any] interface {
 type Library[M any] struct {
 	New    func(id uint64, setup Setup) Member[M]
 	Encode func(message M) []byte
+	// NewNode is nil if the program does not run the workload "nodes".
+	NewNode func(id uint64, setup Setup) Node[M]
 }
 
 // Out receives a member's messages, applied entries and read results.
@@ -165,10 +169,11 @@ func (g *group[M]) drive(n *network[M]) {
 	}
 }
 
-func (g *group[M]) check(entries uint64) {
-	for _, a := range g.applied {
+// checkApplied checks that all members have applied the same entries, and prints their checksum.
+func checkApplied(all []applied, entries uint64) {
+	for _, a := range all {
 		check(a.count == entries, "entries applied")
-		check(a.sum == g.applied[0].sum, "the same entries")
+		check(a.sum == all[0].sum, "the same entries")
 	}
-	figure("check_sum", float64(g.applied[0].sum))
+	figure("check_sum", float64(all[0].sum))
 }

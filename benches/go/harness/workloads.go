@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"bytes"
 	"encoding/binary"
 )
 
@@ -13,6 +14,8 @@ func Main[M any](library *Library[M]) {
 		runIdle(library)
 	case "large":
 		runLarge(library)
+	case "nodes":
+		runNodes(library)
 	case "reads":
 		runReads(library)
 	default:
@@ -24,18 +27,12 @@ func setup() Setup {
 	return Setup{
 		Voters: number("voters", 3), ElectionTicks: 1000, HeartbeatTicks: 100,
 		MaxMessageBytes: number("max_message", 1<<20), MaxInflight: int(number("inflight", 512)),
-		Lease: number("lease", 0) == 1,
+		Lease: number("lease", 0) == 1, Async: number("async", 0) == 1,
 	}
 }
 
 // payload allocates and fills a new payload, as an application would.
-func payload(number, bytes uint64) []byte {
-	data := make([]byte, bytes)
-	for i := range data {
-		data[i] = byte(number)
-	}
-	return data
-}
+func payload(number, size uint64) []byte { return bytes.Repeat([]byte{byte(number)}, int(size)) }
 
 func runCommit[M any](library *Library[M]) {
 	entries, batch := number("entries", 200_000), number("batch", 1)
@@ -75,7 +72,7 @@ func runCommit[M any](library *Library[M]) {
 	if n.encodes {
 		figure("wire_bytes_per_entry", float64(n.wireBytes-wire)/float64(entries))
 	}
-	g.check(entries)
+	checkApplied(g.applied, entries)
 }
 
 func runLarge[M any](library *Library[M]) {
@@ -103,7 +100,7 @@ func runLarge[M any](library *Library[M]) {
 		figure("cpu_ns_per_kib", float64(taken.cpuNs)/kib)
 		figure("wall_mib_per_s", kib/1024/(float64(taken.wallNs)/1e9))
 	}
-	g.check(entries)
+	checkApplied(g.applied, entries)
 }
 
 func runReads[M any](library *Library[M]) {

@@ -1,110 +1,66 @@
-// raftcore is the benchmark program for raftcore's Go module. It is a copy of ../etcd37 that
-// imports raftcore and uses its batch calls. The code is duplicated because each library has its
-// own types, and a shared abstraction would add to the measured time.
+// raftcore is the benchmark program for raftcore's Go module. It differs from ../etcd37 in its
+// batch call, and has a MemoryStorage unless it gets the argument storage=own.
 package main
 
 import (
-	"io"
-	"log"
 	"math"
 	"os"
 	"slices"
 
+	"github.com/raftcore/raftcore/benches/go/api37"
 	"github.com/raftcore/raftcore/benches/go/harness"
 	"github.com/raftcore/raftcore/bindings/go"
 	pb "go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
 )
 
-type message = *pb.Message
-
-type member struct {
-	*raft.RawNode
-	id    uint64
-	store *raft.MemoryStorage
+func newStorage(voters uint64) api37.Storage {
+	if slices.Contains(os.Args, "storage=own") {
+		return api37.OwnStorage(voters)
+	}
+	store, members := raft.NewMemoryStorage(), api37.Members(voters)
+	// Set the group's initial members by applying a snapshot.
+	snapshot := &pb.Snapshot{Metadata: &pb.SnapshotMetadata{ConfState: members}}
+	api37.Must(store.ApplySnapshot(snapshot))
+	return store
 }
 
-func newMember(id uint64, setup harness.Setup) harness.Member[message] { return start(id, setup) }
-
-func start(id uint64, setup harness.Setup) *member {
-	members := &pb.ConfState{}
-	for voter := uint64(1); voter <= setup.Voters; voter++ {
-		members.Voters = append(members.Voters, voter)
-	}
-	store := raft.NewMemoryStorage()
-	// Set the group's initial members by applying a snapshot.
-	must(store.ApplySnapshot(&pb.Snapshot{Metadata: &pb.SnapshotMetadata{ConfState: members}}))
+func configure(id uint64, setup harness.Setup) (*raft.Config, api37.Storage) {
+	store := newStorage(setup.Voters)
 	config := &raft.Config{
 		ID: id, ElectionTick: setup.ElectionTicks, HeartbeatTick: setup.HeartbeatTicks,
 		Storage: store, MaxSizePerMsg: setup.MaxMessageBytes,
 		MaxCommittedSizePerReady: math.MaxUint64, MaxInflightMsgs: setup.MaxInflight,
 		CheckQuorum: setup.Lease, CoalesceAppends: slices.Contains(os.Args, "coalesce=1"),
-		Logger: quiet{&raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}},
+		AsyncStorageWrites: setup.Async, Logger: api37.Quiet,
 	}
 	if setup.Lease {
 		config.ReadOnlyOption = raft.ReadOnlyLeaseBased
 	}
+	return config, store
+}
+
+type member struct {
+	api37.Member
+	node *raft.RawNode
+}
+
+func start(id uint64, setup harness.Setup) *member {
+	config, store := configure(id, setup)
 	node, err := raft.NewRawNode(config)
-	must(err)
-	return &member{node, id, store}
+	api37.Must(err)
+	return &member{api37.Member{RawNode: node, ID: id, Store: store, Async: setup.Async}, node}
 }
 
-func (m *member) Campaign()                { must(m.RawNode.Campaign()) }
-func (m *member) Propose(payload []byte)   { must(m.RawNode.Propose(payload)) }
-func (m *member) Step(message message)     { must(m.RawNode.Step(message)) }
-func (m *member) Compact(index uint64)     { must(m.store.Compact(index)) }
-func (m *member) ReadIndex(context []byte) { m.RawNode.ReadIndex(context) }
-func (m *member) IsLeader() bool           { return m.BasicStatus().RaftState == raft.StateLeader }
+func (m *member) ProposeMany(payloads [][]byte) { api37.Must(m.node.ProposeMany(payloads)) }
 
-func (m *member) ProposeMany(payloads [][]byte) {
-	must(m.RawNode.ProposeMany(payloads))
+func newMember(id uint64, setup harness.Setup) harness.Member[api37.Message] {
+	return start(id, setup)
 }
 
-func (m *member) StepEncoded(encoded []byte) {
-	decoded := &pb.Message{}
-	must(proto.Unmarshal(encoded, decoded))
-	must(m.RawNode.Step(decoded))
+func newNode(id uint64, setup harness.Setup) harness.Node[api37.Message] {
+	config, store := configure(id, setup)
+	return api37.Node{Node: raft.RestartNode(config), Store: store}
 }
-
-func encode(message message) []byte {
-	encoded, err := proto.Marshal(message)
-	must(err)
-	return encoded
-}
-
-func (m *member) HandleReady(out *harness.Out[message]) {
-	ready := m.Ready()
-	must(m.store.Append(ready.Entries))
-	if !raft.IsEmptyHardState(ready.HardState) {
-		must(m.store.SetHardState(ready.HardState))
-	}
-	for _, message := range ready.Messages {
-		out.Send(message.GetTo(), message)
-	}
-	for _, entry := range ready.CommittedEntries {
-		out.Apply(entry.GetIndex(), entry.GetData())
-	}
-	for _, read := range ready.ReadStates {
-		out.AnswerRead(read.Index)
-	}
-	m.Advance(ready)
-}
-
-func must(err error) {
-	if err != nil {
-		panic(err)
-	}
-}
-
-// quiet is a logger that discards messages without formatting them.
-type quiet struct{ *raft.DefaultLogger }
-
-func (quiet) Debug(...any)            {}
-func (quiet) Debugf(string, ...any)   {}
-func (quiet) Info(...any)             {}
-func (quiet) Infof(string, ...any)    {}
-func (quiet) Warning(...any)          {}
-func (quiet) Warningf(string, ...any) {}
 
 func main() {
 	if slices.Contains(os.Args, "form=bytes") {
@@ -112,5 +68,7 @@ func main() {
 		harness.Main(&harness.Library[[]byte]{New: newBytesMember, Encode: asIs})
 		return
 	}
-	harness.Main(&harness.Library[message]{New: newMember, Encode: encode})
+	harness.Main(&harness.Library[api37.Message]{
+		New: newMember, NewNode: newNode, Encode: api37.Encode,
+	})
 }

@@ -1,0 +1,32 @@
+package api37
+
+// This file has the member that is driven through channels.
+
+import (
+	"context"
+
+	"go.etcd.io/raft/v3"
+)
+
+// Node is a [harness.Node].
+type Node struct {
+	raft.Node
+	Store Storage
+}
+
+func (n Node) Campaign()              { Must(n.Node.Campaign(context.Background())) }
+func (n Node) Propose(payload []byte) { Must(n.Node.Propose(context.Background(), payload)) }
+func (n Node) Step(message Message)   { Must(n.Node.Step(context.Background(), message)) }
+func (n Node) Compact(index uint64)   { Must(n.Store.Compact(index)) }
+
+func (n Node) HandleReady(send func(uint64, Message), apply func(uint64, []byte)) {
+	ready := <-n.Ready()
+	Save(n.Store, ready.Entries, ready.HardState)
+	for _, message := range ready.Messages {
+		send(message.GetTo(), message)
+	}
+	for _, entry := range ready.CommittedEntries {
+		apply(entry.GetIndex(), entry.GetData())
+	}
+	n.Advance()
+}
