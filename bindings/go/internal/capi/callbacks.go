@@ -10,6 +10,7 @@ import "C"
 import (
 	"errors"
 	"fmt"
+	"math"
 	"runtime/cgo"
 	"strings"
 	"sync/atomic"
@@ -38,6 +39,18 @@ func (c *callbacks) lastFailure() error {
 		}
 	}
 	return nil
+}
+
+// read returns stored entries from low on and below high, or nil if the storage fails or panics.
+// The caller's goroutine must be locked to its thread.
+func (c *callbacks) read(low, high uint64) []*pb.Entry {
+	defer c.inside.enter()()
+	defer func() { _ = recover() }()
+	entries, err := c.storage.Entries(low, high, math.MaxUint64)
+	if err != nil {
+		return nil
+	}
+	return entries
 }
 
 // callbackThread holds the id of the OS thread that is running a callback into Go, or zero. A

@@ -17,9 +17,9 @@ import (
 
 var errLost = errors.New("raft: the payload of an entry is missing")
 
-// With a MemoryStorage, a node avoids copying entry payloads to C: they are "kept" in Go memory.
-// The C library runs Raft with only the length of each payload. When the library returns an entry,
-// Go finds the payload by the entry's index and term.
+// A node avoids copying entry payloads to C: they are "kept" in Go memory. The C library runs Raft
+// with only the length of each payload. When the library returns an entry, Go finds the payload by
+// the entry's index and term: among the unapplied entries, or else in the storage.
 
 // kept holds a node's working state for the calls that leave payloads in Go memory. The payloads
 // themselves are in the entryIndex.
@@ -31,13 +31,22 @@ type kept struct {
 	// Whether the node has stepped a message as bytes. Payloads that arrive that way are copied to
 	// C, and the mirror leaves them out: a second copy would cost memory and garbage collection.
 	stepsEncoded bool
+	// Whether the caller of Step may reuse a message when the call returns.
+	copiesMessages bool
 	// A buffer for the terms and lengths of entries.
 	words []uint64
 }
 
-// mayKeep reports whether new payloads may stay in Go memory. With asynchronous storage writes they
-// may not. Such a node only reads the payloads that an earlier node has kept in its storage.
-func (n *Node) mayKeep() bool { return n.entries.stable != nil && !n.async }
+// mayKeep reports whether new payloads may stay in Go memory. The library needs them for a storage
+// on disk. With asynchronous writes it also needs them for a memory storage, and the node only
+// reads the payloads that an earlier node has kept there.
+func (n *Node) mayKeep() bool {
+	return n.entries.own != nil || n.entries.stable != nil && !n.async
+}
+
+// RetainMessages declares that no caller changes a message after Step, whatever the storage is.
+// Call it before the node is shared.
+func (n *Node) RetainMessages() { n.kept.copiesMessages = false }
 
 // buffer returns a scratch slice of count numbers. The slice is valid until the next call of
 // buffer.
@@ -105,26 +114,30 @@ func (n *Node) largeAppend(data []byte) *pb.Message {
 }
 
 // stepKept steps a MsgApp, passing only the terms and payload lengths of its entries to C. The
-// payloads stay in Go.
-func (n *Node) stepKept(m *pb.Message, heads []uint64) error {
+// payloads stay in Go. If mustCopy is set, the node retains no memory of m.
+func (n *Node) stepKept(m *pb.Message, heads []uint64, mustCopy bool) error {
 	n.setHead(m)
 	status := C.rc_step_kept(n.ref, numbers(heads), C.size_t(len(m.Entries)))
 	if status != C.RAFTCORE_OK {
 		return failure(status, &n.box.error)
 	}
 	if n.box.taken != 0 {
-		n.entries.taken(m.Entries)
+		n.entries.taken(m.Entries, mustCopy)
 	}
 	return nil
 }
 
 // taken adds the entries of an append message to Go's copy of the log, after the C library has
-// appended them to its own log. It skips leading entries that Go's copy already has.
-func (x *entryIndex) taken(entries []*pb.Entry) {
+// appended them to its own log. It skips leading entries that are applied, or that Go's copy
+// already has.
+func (x *entryIndex) taken(entries []*pb.Entry, mustCopy bool) {
 	for i, e := range entries {
 		index, term := e.GetIndex(), e.GetTerm()
-		if x.log.at(index, term) == nil && x.stable.at(index, term) == nil {
-			x.log.put(index, entries[i:])
+		if index > x.applied && x.log.at(index, term) == nil && x.stable.at(index, term) == nil {
+			if entries = entries[i:]; mustCopy {
+				entries = clones(entries)
+			}
+			x.log.put(index, entries)
 			return
 		}
 	}
@@ -160,10 +173,10 @@ func (n *Node) proposeKept(payloads [][]byte) (Proposed, bool, error) {
 func (x *entryIndex) proposed(p Proposed, payloads [][]byte) {
 	slots, pointers := make([]entrySlot, len(payloads)), make([]*pb.Entry, len(payloads))
 	for i, data := range payloads {
-		slot := &slots[i]
-		slot.term, slot.index = p.Term, p.First+uint64(i)
-		slot.entry.Term, slot.entry.Index, slot.entry.Data = &slot.term, &slot.index, data
-		pointers[i] = &slot.entry
+		pointers[i] = slots[i].set(p.Term, p.First+uint64(i), data)
+	}
+	if x.own != nil {
+		detach(pointers)
 	}
 	x.log.put(p.First, pointers)
 }

@@ -12,7 +12,7 @@ import (
 // Entry payloads stay in Go memory, and the C library knows only their lengths. When the library
 // returns an entry, the binding finds the payload by the entry's index and term. That pair
 // identifies an entry uniquely (the Log Matching Property). The binding searches the unapplied
-// entries first, and then the memory storage.
+// entries first, and then the storage.
 
 // run is a range of log entries with consecutive indexes, starting at the index first. A nil
 // element stands for an entry whose payload is held by the C library.

@@ -93,7 +93,8 @@ func NewNode(config Config, storage *Storage, logger LogFunc, level int32) (*Nod
 	}
 	node := &Node{ref: ref, box: box, inside: storage.inside, async: config.AsyncWrites,
 		durable: storage.durable, callbacks: storage.callbacks}
-	node.entries.stable = storage.kept
+	node.entries.stable, node.entries.own = storage.kept, storage.callbacks
+	node.kept.copiesMessages = storage.callbacks != nil
 	if node.inside == nil {
 		node.inside = new(callbackThread)
 	}
@@ -278,7 +279,8 @@ func (n *Node) RecoverLostQuorum() error {
 	return n.call(func(node C.rc_node) C.int32_t { return C.rc_recover_lost_quorum(node) })
 }
 
-// Step takes a message from a peer. The caller must not change the message's entries afterwards.
+// Step takes a message from a peer. With a memory storage, or after RetainMessages, the caller must
+// not change the message's entries afterwards.
 func (n *Node) Step(m *pb.Message) error {
 	if err := n.enter(); err != nil {
 		return err
@@ -292,7 +294,7 @@ func (n *Node) step(m *pb.Message) (err error) {
 		return n.stepPlain(m)
 	}
 	if heads := n.headsOf(m); heads != nil {
-		return n.stepKept(m, heads)
+		return n.stepKept(m, heads, n.kept.copiesMessages)
 	}
 	if n.scratch, err = AppendMessage(n.scratch[:0], m, uint64(n.box.id)); err != nil {
 		return err
@@ -355,7 +357,7 @@ func (n *Node) StepMany(messages []*pb.Message) ([]error, error) {
 	}
 	for at := 0; at < len(messages); {
 		if heads := n.headsOf(messages[at]); heads != nil {
-			fail(at, n.stepKept(messages[at], heads))
+			fail(at, n.stepKept(messages[at], heads, n.kept.copiesMessages))
 			at++
 			continue
 		}
@@ -616,7 +618,7 @@ func (n *Node) StepEncoded(data []byte) error {
 	defer n.leave()
 	if m := n.largeAppend(data); m != nil {
 		if heads := n.headsOf(m); heads != nil {
-			return n.stepKept(m, heads)
+			return n.stepKept(m, heads, false)
 		}
 	}
 	n.entries.doubted, n.kept.stepsEncoded = true, true
