@@ -11,7 +11,7 @@ import sys
 import threading
 import uuid
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass, make_dataclass
 from decimal import Decimal
 from pathlib import Path
@@ -21,7 +21,7 @@ from conftest import Gated, free_addresses, processes
 
 import raftcore as raft
 from raftcore import aio
-from raftcore._host.sharing import calls, owner, wire
+from raftcore._host.sharing import calls, owner, server, wire
 from raftcore.codecs import MsgspecCodec
 from raftcore.sqlite import Database
 
@@ -52,6 +52,35 @@ class Machine(Gated, codec=CODEC):
         raise {"key": KeyError("tea"), "exit": SystemExit("\udc80")}[name]
 
 
+class Awaited:
+    """Lets a test use a connection for asyncio like a blocking one."""
+
+    def __init__(self, connection):
+        self._connection = connection
+
+    def local(self, *arguments):
+        return Awaited(self._connection.local(*arguments))
+
+    def __getattr__(self, name):
+        method = getattr(self._connection, name)
+        return lambda *arguments, **named: asyncio.run(method(*arguments, **named))
+
+
+def connect(kind, path, **options):
+    if kind == "blocking":
+        return closing(raft.connect(path, **options))
+    return closing(Awaited(aio.connect(path, **options)))
+
+
+def count_calls(handle):
+    """The number of calls that are in progress in the owner."""
+    return sum(len(peer._running) for peer in handle._server._peers.all.copy())
+
+
+def wait_for_calls(handle, count):
+    processes.wait_until("the calls", lambda: count_calls(handle) >= count)
+
+
 def host_at(path, kind=raft.Host):
     members = free_addresses(1)
     return kind(path.parent / "data", id=1, members=members, first_start="found", timeout=120)
@@ -71,10 +100,15 @@ def shared(socket_path):
         yield group
 
 
+@pytest.fixture(params=["blocking", "asyncio"])
+def kind(request):
+    return request.param
+
+
 @pytest.fixture
-def client(socket_path, monkeypatch):
+def client(kind, socket_path, monkeypatch):
     monkeypatch.setattr(calls, "GRACE_SECONDS", 120)
-    with raft.connect(socket_path, codec=CODEC, timeout=120) as connection:
+    with connect(kind, socket_path, codec=CODEC, timeout=120) as connection:
         yield connection
 
 
@@ -146,7 +180,7 @@ def test_calls_work_without_poll_as_under_eventlet(shared, client, monkeypatch):
     assert [client.propose(value) for value in values] == values
 
 
-def test_wrong_reads_name_their_cause(shared, client):
+def test_wrong_reads_name_their_cause(shared, client, socket_path):
     for name in ("apply", "save", "restore", "on_deadline", "_raftcore_apply", "__init__", "jobs"):
         with pytest.raises(raft.UsageError, match=name):
             client.read(name)
@@ -156,8 +190,8 @@ def test_wrong_reads_name_their_cause(shared, client):
         client.read("fail", "key")
     with pytest.raises(RuntimeError, match="SystemExit"):
         client.read("fail", "exit")
-    with pytest.raises(raft.ReentryError):
-        shared.read(lambda _: client.read("since"))
+    with raft.connect(socket_path) as blocking, pytest.raises(raft.ReentryError):
+        shared.read(lambda _: blocking.read("since"))
 
 
 def test_wrong_calls_of_replicated_methods_stop_no_member(socket_path, client):
@@ -310,7 +344,7 @@ def test_bad_clients_disturb_no_other(shared, client, socket_path):
 
 
 def test_idle_clients_make_room_and_busy_ones_take_turns(shared, client, socket_path, monkeypatch):
-    monkeypatch.setattr(owner, "MAX_LINKS", 4)
+    monkeypatch.setattr(server, "MAX_LINKS", 4)
     with ExitStack() as idle, ThreadPoolExecutor(12) as pool:
         links = [idle.enter_context(socket.socket(socket.AF_UNIX)) for _ in range(4)]
         for link in links:
@@ -327,34 +361,45 @@ def test_parser_waits_for_a_whole_frame_and_refuses_garbage():
     for _ in range(3000):
         message = ("propose", None, chance.randbytes(chance.randrange(9)), chance.random())
         data = bytearray(wire.frame(message))
-        assert wire.parse(data, 99) == message
-        assert wire.parse(data[: chance.randrange(len(data))], 99) is None
+        both = data + data
+        assert [wire.take(both, 99) for _ in range(3)] == [message, message, None]
+        assert wire.take(data[: chance.randrange(len(data))], 99) is None
         for _ in range(chance.randint(1, 3)):
             data[chance.randrange(len(data))] = chance.randrange(256)
         with suppress(raft.DecodeError):
-            assert isinstance(wire.parse(data, 99), tuple | None)
+            assert isinstance(wire.take(data, 99), tuple | None)
 
 
 FORKING_OWNER = """
-import os, sys, raftcore
+import asyncio, os, sys, raftcore, raftcore.aio
 class Echo(raftcore.ReplicatedObject):
     def apply(self, command, at):
         return command
 host = raftcore.Host("forking", id=1, members={1: sys.argv[2]}, first_start="found")
 sharing = raftcore.share(host.group(Echo()), sys.argv[1])
-client = raftcore.connect(sys.argv[1], timeout=120)
-client.propose(0)
+if sys.argv[3] == "blocking":
+    client = raftcore.connect(sys.argv[1], timeout=120)
+    def propose(commands):
+        return list(map(client.propose, commands))
+else:
+    client = raftcore.aio.connect(sys.argv[1], timeout=120)
+    async def gather(commands):
+        return await asyncio.gather(*map(client.propose, commands))
+    def propose(commands):
+        return asyncio.run(gather(commands))
+propose([0])
 input()
 if os.fork() == 0:
     sharing.close()
-if all(client.propose((os.getpid(), n)) == (os.getpid(), n) for n in range(50)):
+commands = [(os.getpid(), n) for n in range(5)]
+if all(propose(commands) == commands for _ in range(10)):
     os.write(1, b"right\\n")
 sys.stdin.read()
 """
 
 
-def test_forked_child_uses_the_connection_and_keeps_no_dead_owner_alive(socket_path, client):
-    command = (sys.executable, "-c", FORKING_OWNER, socket_path, free_addresses(1)[1])
+def test_forked_child_uses_the_connection_and_keeps_no_dead_owner_alive(socket_path, client, kind):
+    command = (sys.executable, "-c", FORKING_OWNER, socket_path, free_addresses(1)[1], kind)
     with processes.Process(*command, folder=socket_path.parent) as parent:
         client.propose(1)
         assert (parent.ask("fork"), parent.read_line()) == ("right", "right")
@@ -379,14 +424,15 @@ print(group.read(lambda log: log.commands), flush=True)
 
 
 @pytest.mark.parametrize("is_socket_copied", [False, True])
-def test_paused_owner_drops_a_command_whose_client_gave_up(socket_path, is_socket_copied):
+def test_paused_owner_drops_a_command_whose_client_gave_up(socket_path, is_socket_copied, kind):
     command = (sys.executable, "-c", PAUSED_OWNER, socket_path, free_addresses(1)[1])
     with ExitStack() as stack:
         paused = stack.enter_context(processes.Process(*command, folder=socket_path.parent))
-        client = stack.enter_context(raft.connect(socket_path, timeout=120))
+        client = stack.enter_context(connect(kind, socket_path, timeout=120))
         client.propose("first")
         if is_socket_copied:  # as in a forked child
-            stack.enter_context(client._client._idle[0][1].dup())
+            links = vars(client).get("_connection", client)._client.links
+            stack.enter_context(links._idle[0].socket.dup())
         paused.send_signal(signal.SIGSTOP)
         os.waitpid(paused.pid, os.WUNTRACED)
         with pytest.raises(raft.OutcomeUnknown):

@@ -9,27 +9,21 @@ from decimal import Decimal
 
 import pytest
 from conftest import free_addresses, processes
-from test_shared_group import CODEC, Machine, Pay, host_at, sharing
+from test_shared_group import (
+    CODEC,
+    Awaited,
+    Machine,
+    Pay,
+    count_calls,
+    host_at,
+    sharing,
+    wait_for_calls,
+)
 
 import raftcore as raft
 from raftcore import aio
 from raftcore._host.native import _decode, _encode
 from raftcore._host.sharing import owner, wire
-from raftcore._host.sharing.aio import MAX_CALLS
-
-
-class Awaited:
-    """Lets a test use a connection for asyncio like a blocking one."""
-
-    def __init__(self, connection):
-        self._connection = connection
-
-    def local(self, *arguments):
-        return Awaited(self._connection.local(*arguments))
-
-    def __getattr__(self, name):
-        method = getattr(self._connection, name)
-        return lambda *arguments, **named: asyncio.run(method(*arguments, **named))
 
 
 @pytest.fixture(params=["blocking", "asyncio"])
@@ -41,10 +35,6 @@ def client(request, socket_path):
         connection = Awaited(aio.connect(socket_path, **options))
     yield connection
     connection.close()
-
-
-def wait_for_links(handle, count):
-    processes.wait_until("the clients", lambda: len(handle._links) >= count)
 
 
 def test_client_reads_its_own_writes(socket_path, client):
@@ -73,7 +63,7 @@ def test_wait_does_not_keep_its_owner_and_continues_with_the_next(socket_path, c
         group = host.group(Machine())
         with raft.share(group, socket_path) as first:
             waiting = pool.submit(client.wait_for_newer, group.barrier())
-            wait_for_links(first, 1)
+            wait_for_calls(first, 1)
         assert not waiting.done()
         group.propose("between the owners")
         with raft.share(group, socket_path):
@@ -184,7 +174,7 @@ def test_waiting_tasks_take_no_turn_from_a_write(socket_path):
             index, client = await group.barrier(), aio.connect(socket_path, timeout=120)
             with raft.share(group, socket_path, host) as handle:
                 waits = asyncio.gather(*(client.wait_for_newer(index) for _ in range(99)))
-                await asyncio.to_thread(wait_for_links, handle, 99)
+                await asyncio.to_thread(wait_for_calls, handle, 99)
                 assert "raftcore_host_term" in await client.metrics()
                 await client.propose(1)
                 assert await waits == [group.index()] * 99
@@ -196,10 +186,10 @@ def test_waiting_tasks_take_no_turn_from_a_write(socket_path):
 def test_tasks_that_wait_for_a_quorum_take_no_turn_from_a_health_check(socket_path):
     async def main(handle):
         async with aio.connect(socket_path, timeout=120) as client:
-            writes = [asyncio.create_task(client.propose(1)) for _ in range(2 * MAX_CALLS)]
-            await asyncio.to_thread(wait_for_links, handle, MAX_CALLS)
+            writes = [asyncio.create_task(client.propose(1)) for _ in range(2 * 256)]
+            await asyncio.to_thread(wait_for_calls, handle, 256)
             assert (await client.status(timeout=60)).waits_for == (2,)
-            assert len(handle._links) == MAX_CALLS + 1
+            assert (handle._site.links, count_calls(handle)) == (2, 256)
             assert not any(write.done() for write in writes)
 
     with ExitStack() as stack:

@@ -33,17 +33,25 @@ def of_0_1_9(error):
     return type(error).__name__, str(error), None, {}
 
 
-@pytest.fixture
-def owners(socket_path, monkeypatch):
+@pytest.fixture(params=["takes batches", "is 0.1.9"])
+def owners(socket_path, monkeypatch, request):
     """Plays one step with each connection. A step can move the client's clock past its timeout."""
     clock = SimpleNamespace(lead=0, monotonic=lambda: time.monotonic() + clock.lead)
     monkeypatch.setattr(calls, "time", clock)
+
+    def tell_time(link):
+        reply = None, wire.encode_value(time.monotonic(), None)
+        if request.param == "is 0.1.9":
+            reply = of_0_1_9(raft.DecodeError("a shared group has no call 'clock'")), b""
+        link.sendall(wire.frame((*reply, 0)))
 
     def play(link, step):
         if step == "dies unready":
             return
         link.sendall(b"220 another program" if step == "is foreign" else wire.frame(wire.GREETING))
-        request = link.recv(999)
+        if (received := link.recv(999)) == wire.frame(wire.CLOCK_REQUEST):
+            tell_time(link)
+            received = link.recv(999)
         if step in ("dies for good", "hangs"):
             clock.lead = 999
         link.shutdown(socket.SHUT_RD)
@@ -57,8 +65,11 @@ def owners(socket_path, monkeypatch):
             error = None if step == "answers" else step
             if isinstance(step, Exception):
                 error = wire.describe_error(step)
-            index = wire.parse(bytearray(request), None)[4:]
-            link.sendall(wire.frame((error, b"7" if index else b"result", *index)))
+            number, call = None, wire.take(bytearray(received), None)
+            if isinstance(call[0], float):
+                ((number, call),) = call[1].items()
+            reply = error, b"7" if call[4:] else b"result"
+            link.sendall(wire.frame((*reply, *call[4:]) if number is None else ((number, reply),)))
 
     def accept(listener, step):
         with listener.accept()[0] as link, suppress(BrokenPipeError):
@@ -74,7 +85,7 @@ def owners(socket_path, monkeypatch):
             yield
             for kept in filter(None, (it.result() for it in played)):
                 kept.close()
-            assert not sockets.wait(listener, 0), "the client made a further attempt"
+            assert not sockets.poller(listener)(0), "the client made a further attempt"
 
     return playing
 

@@ -1,6 +1,6 @@
 """Lets all long polls of a worker share one wait for a change.
 
-A wait of its own would cost each poll a socket in this worker, and another in the owner.
+A connection runs a limited number of waits at once, and each of them costs the owner some work.
 """
 
 import asyncio

@@ -3,6 +3,7 @@
 usage: host_sharing.py FOLDER_OF_THE_RELEASED_PACKAGE
 """
 
+import asyncio
 import sys
 import unittest
 from pathlib import Path
@@ -12,6 +13,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support/python"))
 from processes import PATIENCE_SECONDS, ClusterTest, free_addresses
 
 import raftcore
+from raftcore import aio
 
 PACKAGE = Path(raftcore.__file__).parent.parent
 
@@ -50,6 +52,23 @@ def work() -> None:
                 print(repr(error), flush=True)
 
 
+async def add_at_once(connection: aio.Connection, count: int) -> list[int]:
+    """Returns the totals. The wait must not hold up the commands that end it."""
+    waiting = asyncio.create_task(connection.wait_for_newer(await connection.index()))
+    totals = await asyncio.gather(*(connection.propose(("add", [1], {})) for _ in range(count)))
+    await waiting
+    assert await connection.read("times", 1) == max(totals)
+    return sorted(totals)
+
+
+def work_with_tasks() -> None:
+    """Answers each line with the totals after that many concurrent additions of 1."""
+    connection = aio.connect("socket", timeout=PATIENCE_SECONDS)
+    print(PACKAGE, flush=True)
+    for line in sys.stdin:
+        print(asyncio.run(add_at_once(connection, int(line))), flush=True)
+
+
 class Reload(ClusterTest):
     released: str
 
@@ -63,6 +82,8 @@ class Reload(ClusterTest):
         addresses = free_addresses([1]).values()
         self.start("old", "--worker", is_released=True)
         self.start("new", "--worker", is_released=False)
+        self.start("old tasks", "--tasks", is_released=True)
+        self.start("new tasks", "--tasks", is_released=False)
         total = 0
         for is_released in (True, False, True):
             self.start("owner", "--owner", *addresses, is_released=is_released)
@@ -74,6 +95,9 @@ class Reload(ClusterTest):
                 self.assertEqual(worker.ask("read('times', factor=2)"), str(2 * total))
                 self.assertEqual(worker.ask("local().read('times', 3)"), str(3 * total))
                 self.assertEqual(worker.ask("upgrade()"), "1")
+            for worker in (self.cluster["old tasks"], self.cluster["new tasks"]):
+                self.assertEqual(worker.ask("300"), str([*range(total + 1, total + 301)]))
+                total += 300
             self.cluster.stop("owner")
 
 
@@ -83,6 +107,8 @@ if __name__ == "__main__":
             own(addresses)
         case ["--worker"]:
             work()
+        case ["--tasks"]:
+            work_with_tasks()
         case [released]:
             Reload.released = released
             unittest.main(argv=sys.argv[:1])

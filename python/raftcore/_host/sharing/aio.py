@@ -3,22 +3,22 @@
 import asyncio
 import os
 import threading
-import time
 from collections import defaultdict
-from contextlib import closing
+from collections.abc import Awaitable
 from typing import Any, Self
 from uuid import UUID
 
-from ..._errors import NotAccepted
 from ..native import GroupStatus
 from ..typed.codec import Codec
 from . import wire
-from .calls import Call, Client, Wait
+from .calls import Call, Client
+from .channel import Channel
+from .links import Link
 from .local_calls import LocalCall, checked_index, index_call, read_call
 from .upgrade_call import UpgradeCall
 
-# Each call in progress takes a thread and a file descriptor of the owner.
-MAX_CALLS = 32
+# The limit for calls of one kind that have their own sockets, and so file descriptors of the owner.
+MAX_SOCKETS = 32
 
 
 def connect(
@@ -31,9 +31,9 @@ def connect(
 class Connection:
     """The asyncio version of `raftcore.Connection`. A cancelled call may still take effect.
 
-    Up to 32 commands and linearizable reads of an event loop are in progress at once, and the
-    others wait for their turn. Each other method has its own 32 turns, and `wait_for_newer` needs
-    none. Concurrent commands have no order: await one before you start another that depends on it.
+    Up to 256 small commands and 32 reads of an event loop are in progress at once, and the others
+    wait for their turn. Each other method has its own turns. Concurrent commands have no order:
+    await one before you start another that depends on it.
     """
 
     def __init__(self, client: Client) -> None:
@@ -73,7 +73,7 @@ class Connection:
 
     async def wait_for_newer(self, index: int, *, timeout: float | None = None) -> int:
         """Wait until the owner has applied a command after `index`, and return the new index."""
-        return int(await _finish(LocalCall(self._client, "wait_for_newer", timeout, index)))
+        return int(await self._run(LocalCall(self._client, "wait_for_newer", timeout, index)))
 
     async def status(self, *, timeout: float | None = None) -> GroupStatus:
         """Return the owner's view of the group."""
@@ -90,7 +90,7 @@ class Connection:
 
     async def close(self) -> None:
         """Close the connection in this process. Later calls raise ClosedError."""
-        self._client.close()
+        self._client.links.close()
 
     async def __aenter__(self) -> Self:
         return self
@@ -98,52 +98,68 @@ class Connection:
     async def __aexit__(self, *exception: object) -> None:
         await self.close()
 
-    async def _run(self, call: Call) -> Any:
-        turns = await self._take_turn(call)
+    def _run(self, call: Call) -> Awaitable[Any]:
+        # Futures and semaphores belong to one event loop, but the connection does not.
+        loop = asyncio.get_running_loop()
+        carrier: _Carrier | None = getattr(self._thread, "carrier", None)
+        if carrier is None or carrier.loop is not loop:
+            carrier = self._thread.carrier = _Carrier(self._client, loop)
+        return call.run(carrier)
+
+
+class _Carrier:
+    """Carries the calls of one event loop. Each kind of call has its own channel and turns, so that
+    calls that wait for a quorum do not hold up a local read or a health check."""
+
+    def __init__(self, client: Client, loop: asyncio.AbstractEventLoop) -> None:
+        self.loop = loop
+        self._client = client
+        self._channels: dict[object, Channel] = {}
+        self._turns = defaultdict[object, asyncio.Semaphore](lambda: asyncio.Semaphore(MAX_SOCKETS))
+
+    async def attempt(self, call: Call) -> Any:
+        kind = call.name if isinstance(call, LocalCall) else call.name == "read"
+        # A large request would hold up the others, and could not be withdrawn while it is sent.
+        if (weight := call.weight()) > wire.HEAVY:
+            return await self._attempt_alone(call, kind)
+        channel = self._channels.get(kind)
+        if channel is None or not channel.is_open:
+            channel = self._channels[kind] = Channel(self._client, self.loop)
+        number, future = channel.add(call, weight)
         try:
-            return await _finish(call)
+            reply = await future
+        except BaseException:
+            channel.abandon(number)
+            raise
+        if isinstance(reply, Exception):
+            raise reply
+        return reply or await self._attempt_alone(call, kind)
+
+    async def _attempt_alone(self, call: Call, kind: object) -> Any:
+        if call.name == "wait_for_newer":
+            return await call.attempt_alone(self)
+        turns = self._turns[kind]
+        try:
+            async with asyncio.timeout(call.seconds_left(grace=False)):
+                await turns.acquire()
+        except TimeoutError:
+            raise call.without_turn() from None
+        try:
+            return await call.attempt_alone(self)
         finally:
             turns.release()
 
-    async def _take_turn(self, call: Call) -> asyncio.Semaphore:
-        # A semaphore belongs to one event loop, but the connection does not.
-        loop = asyncio.get_running_loop()
-        if getattr(self._thread, "loop", None) is not loop:
-            self._thread.loop = loop
-            self._thread.turns = defaultdict[str, Any](lambda: asyncio.Semaphore(MAX_CALLS))
-        # Calls that wait for a quorum must not hold up a local read or a health check.
-        queue = call.name if isinstance(call, LocalCall) else "quorum"
-        turns: asyncio.Semaphore = self._thread.turns[queue]
+    async def wait(self, seconds: float, link: Link | None, to_write: bool) -> None:
+        if link is None:
+            await asyncio.sleep(seconds)
+            return
+        watch = self.loop.add_writer if to_write else self.loop.add_reader
+        unwatch = self.loop.remove_writer if to_write else self.loop.remove_reader
+        is_over = asyncio.Event()
+        watch(link.socket.fileno(), is_over.set)
+        timer = self.loop.call_later(seconds, is_over.set)
         try:
-            async with asyncio.timeout(call.deadline - time.monotonic()):
-                await turns.acquire()
-        except TimeoutError:
-            text = f"not accepted: earlier calls still wait for the owner of {self._client.path}"
-            raise NotAccepted(text) from None
-        return turns
-
-
-async def _finish(call: Call) -> Any:
-    try:
-        with closing(call.run()) as steps:
-            while True:
-                await _wait(next(steps))
-    except StopIteration as end:
-        return end.value
-
-
-async def _wait(wait: Wait) -> None:
-    if wait.link is None:
-        await asyncio.sleep(wait.seconds)
-        return
-    loop = asyncio.get_running_loop()
-    watch = loop.add_writer if wait.to_write else loop.add_reader
-    unwatch = loop.remove_writer if wait.to_write else loop.remove_reader
-    is_over = asyncio.Event()
-    watch(wait.link.fileno(), is_over.set)
-    timer = loop.call_later(wait.seconds, is_over.set)
-    try:
-        await is_over.wait()
-    finally:
-        timer.cancel()
-        unwatch(wait.link.fileno())
+            await is_over.wait()
+        finally:
+            timer.cancel()
+            unwatch(link.socket.fileno())

@@ -2,7 +2,8 @@
 
 import os
 import time
-from contextlib import closing
+import types
+from collections.abc import Awaitable, Generator
 from typing import Any, Self
 from uuid import UUID
 
@@ -11,6 +12,7 @@ from ..native import GroupStatus, _is_in_callback
 from ..typed.codec import Codec
 from . import sockets, wire
 from .calls import Call, Client
+from .links import Link
 from .local_calls import LocalCall, checked_index, index_call, read_call
 from .upgrade_call import UpgradeCall
 
@@ -95,7 +97,7 @@ class Connection:
 
     def close(self) -> None:
         """Close the connection in this process. Later calls raise ClosedError."""
-        self._client.close()
+        self._client.links.close()
 
     def __enter__(self) -> Self:
         return self
@@ -104,18 +106,41 @@ class Connection:
         self.close()
 
 
+type _Wait = tuple[float, Link | None, bool]
+
+
+class _Blocking:
+    """Gives each call its own socket, which needs no lock, and yields the waits to `_run`."""
+
+    def attempt(self, call: Call) -> Awaitable[Any]:
+        return call.attempt_alone(self)
+
+    @types.coroutine
+    def wait(self, seconds: float, link: Link | None, to_write: bool) -> Generator[_Wait]:
+        yield seconds, link, to_write
+
+
+_BLOCKING = _Blocking()
+
+
 def _run(call: Call) -> Any:
     if _is_in_callback():
         raise ReentryError("a state machine or event callback cannot wait for a shared group")
-    process = os.getpid()
-    with closing(call.run()) as steps:
-        while process == os.getpid():
+    process, steps = os.getpid(), call.run(_BLOCKING)
+    try:
+        while True:
             try:
-                wait = next(steps)
+                seconds, link, to_write = steps.send(None)
             except StopIteration as end:
                 return end.value
-            if wait.link is None:
-                time.sleep(wait.seconds)
+            if link is None:
+                time.sleep(seconds)
+            elif to_write:
+                sockets.poller(link.socket, to_write=True)(seconds * 1000)
             else:
-                sockets.wait(wait.link, wait.seconds, to_write=wait.to_write)
-    raise ForkedError("a signal handler forked during this call, which continues in the parent")
+                link.poll(seconds * 1000)
+            if process != os.getpid():
+                text = "a signal handler forked during this call, which continues in the parent"
+                raise ForkedError(text)
+    finally:
+        steps.close()

@@ -7,8 +7,8 @@ from ..._errors import OutcomeUnknown
 from . import wire
 from .calls import Call, Client
 
-# A long wait is a series of short ones. Each takes a thread of the owner, which must be free soon
-# if the owner closes, needs room for other clients, or has lost this client.
+# A long wait is a series of short ones, because the owner finishes the calls in progress before it
+# closes, or makes room for other clients.
 MAX_WAIT_SECONDS = 0.5
 
 
@@ -25,10 +25,11 @@ class LocalCall(Call):
         super().__init__(client, name, *read, timeout)
         self._index = checked_index("index", index)
 
-    def _request(self, timeout: float) -> tuple[Any, ...]:
+    def request(self, now: float) -> tuple[Any, ...]:
+        *start, timeout = super().request(now)
         if self.name == "wait_for_newer":
             timeout = min(timeout, MAX_WAIT_SECONDS)
-        return *super()._request(timeout), self._index
+        return *start, timeout, self._index
 
     def _true_error(self, error: Exception) -> Exception:
         if isinstance(error, OutcomeUnknown):

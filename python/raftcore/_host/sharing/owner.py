@@ -1,24 +1,26 @@
-"""`share`: accepts the connections of other processes, and serves each in a thread."""
+"""`share`: a group's socket file, and the lifetime of the thread that serves it."""
 
 import atexit
 import os
-import socket
 import threading
-import time
-from contextlib import suppress
+from collections.abc import Callable
+from contextlib import ExitStack, suppress
 from typing import Any, Self
 
-from ..._errors import DecodeError
 from ..blocking import Host
 from ..native import Group
-from ..state_machine import log_warning
-from . import sockets, wire
+from . import sockets
 from .requests import Requests
+from .server import Server, Site
 lazy from .. import aio
 
 CLOSE_SECONDS = 5
-MAX_LINKS = 1000
 
+# The handles that use the process's server, also while they close. The lock guards changes of the
+# set, and is reentrant for a signal handler that closes a handle.
+_served: set[Sharing] = set()
+_lock = threading.RLock()
+# The handles whose `close` has not begun.
 _open: set[Sharing] = set()
 
 
@@ -40,7 +42,7 @@ def share(
     if host is not None and not hasattr(host, "metrics"):
         raise TypeError(f"argument 'host' must be the group's Host, not {type(host).__name__}")
     group.index()  # This raises ForkedError for the group of a parent process.
-    return Sharing(Requests(blocking, host.metrics if host else None), path)
+    return Sharing(blocking, host.metrics if host else None, path)
 
 
 class Sharing:
@@ -48,17 +50,16 @@ class Sharing:
 
     __module__ = "raftcore"
 
-    def __init__(self, requests: Requests, path: str) -> None:
-        self._requests = requests
-        self._path = path
-        self._listener = sockets.listen(path)
-        self._file = os.stat(path)
-        self._links: dict[socket.socket, threading.Thread] = {}
-        # The lock keeps a socket from being closed while another thread shuts it down.
-        self._lock = threading.Lock()
-        self._acceptor = threading.Thread(target=self._accept, name="raftcore-share", daemon=True)
-        _open.add(self)
-        self._acceptor.start()
+    def __init__(self, group: Group[Any], metrics: Callable[[], str] | None, path: str) -> None:
+        with _lock, ExitStack() as on_failure:
+            listener = on_failure.enter_context(sockets.listen(path))
+            self._file = os.stat(path)
+            self._server: Server = next((it._server for it in _served), None) or Server()
+            self._site = Site(path, listener, Requests(group, metrics, self._server.mailbox))
+            on_failure.pop_all()
+            _served.add(self)
+            self._server.open(self._site)
+            _open.add(self)
 
     def close(self) -> None:
         """Remove the socket, and wait up to five seconds for the calls in progress.
@@ -72,86 +73,22 @@ class Sharing:
             return
         # Remove the file while still listening: afterwards it could be that of a successor.
         with suppress(OSError):
-            if os.path.samestat(self._file, os.stat(self._path)):
-                os.unlink(self._path)
-        with suppress(OSError):
-            self._listener.shutdown(socket.SHUT_RDWR)
-        self._acceptor.join()
-        self._listener.close()
-        # A request that has arrived is still answered. A later one fails in the client's `send`.
-        self._shut_down_links(socket.SHUT_RD)
-        deadline = time.monotonic() + CLOSE_SECONDS
-        for thread in self._links.copy().values():
-            thread.join(deadline - time.monotonic())
-        self._shut_down_links(socket.SHUT_RDWR)
+            if os.path.samestat(self._file, os.stat(self._site.path)):
+                os.unlink(self._site.path)
+        try:
+            self._server.close(self._site, CLOSE_SECONDS)
+        finally:
+            with _lock:
+                _served.discard(self)
+                if not _served:
+                    self._server.stop()
+                del self._server, self._site  # They hold file descriptors.
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *exception: object) -> None:
         self.close()
-
-    def _accept(self) -> None:
-        while self in _open:
-            try:
-                # The wait has a limit, because only Linux ends it when the listener is shut down.
-                if sockets.wait(self._listener, 1) and _make_room():
-                    self._start_serving(sockets.accept(self._listener))
-            except BlockingIOError:
-                pass
-            except (OSError, RuntimeError) as error:
-                log_warning(f"{self._path} cannot take a connection, and tries again: {error}")
-                time.sleep(1)
-
-    def _start_serving(self, link: socket.socket) -> None:
-        thread = threading.Thread(target=self._serve, args=[link], daemon=True)
-        self._links[link] = thread
-        try:
-            thread.start()
-        except RuntimeError:
-            self._drop(link)
-            raise
-
-    def _serve(self, link: socket.socket) -> None:
-        try:
-            link.setblocking(True)
-            link.sendall(wire.frame(wire.GREETING), sockets.NO_SIGNAL)
-            received = bytearray()
-            while data := link.recv(sockets.RECEIVE_BYTES):
-                received += data
-                if (request := wire.parse(received, wire.MAX_REQUEST_BYTES)) is not None:
-                    received.clear()
-                    reply = self._requests.reply_to(request, link)
-                    link.sendall(wire.frame(reply), sockets.NO_SIGNAL)
-        except OSError, DecodeError:
-            pass  # The client has vanished, or has sent garbage.
-        finally:
-            self._drop(link)
-
-    def _drop(self, link: socket.socket) -> None:
-        with self._lock:
-            link.close()
-            del self._links[link]
-
-    def _shut_down_links(self, how: int) -> None:
-        with self._lock:
-            for link in self._links.copy():
-                with suppress(OSError):
-                    link.shutdown(how)
-
-
-def _make_room() -> bool:
-    """Return whether another link fits. Half of the file descriptors are left to the host.
-
-    Otherwise end each link after its call in progress. Clients connect again for their next call.
-    """
-    limit = min(MAX_LINKS, os.sysconf("SC_OPEN_MAX") // 2)
-    if sum(len(sharing._links) for sharing in _open.copy()) < limit:
-        return True
-    time.sleep(0.05)  # The newest clients must have time to send their requests.
-    for sharing in _open.copy():
-        sharing._shut_down_links(socket.SHUT_RD)
-    return False
 
 
 def _close_all() -> None:
@@ -161,9 +98,12 @@ def _close_all() -> None:
 
 def _forget_in_child() -> None:
     """Close the inherited sockets, which would make a dead owner look alive."""
-    for sharing in _open:
-        for link in (sharing._listener, *sharing._links):
-            link.close()
+    global _lock  # noqa: PLW0603 - another thread of the parent may hold it
+    _lock = threading.RLock()
+    for sharing in _served:
+        sharing._site.listener.close()
+        sharing._server.forget_in_child()
+    _served.clear()
     _open.clear()
 
 

@@ -4,6 +4,7 @@ import os
 import select
 import socket
 import sys
+from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -37,17 +38,19 @@ def new_socket() -> socket.socket:
 
 def accept(listener: socket.socket) -> socket.socket:
     _open_standard_streams()
-    return listener.accept()[0]
+    link = listener.accept()[0]
+    link.setblocking(False)
+    return link
 
 
-def wait(link: socket.socket, seconds: float, *, to_write: bool = False) -> bool:
-    """Wait until the socket is ready, and return whether it is."""
+def poller(link: socket.socket, *, to_write: bool = False) -> Callable[[float], object]:
+    """Return a function that waits up to so many milliseconds, and is true if `link` is ready."""
     if not hasattr(select, "poll"):  # eventlet removes it, and its `select` takes any descriptor.
         readers, writers = ([], [link]) if to_write else ([link], [])
-        return any(select.select(readers, writers, [], seconds))
+        return lambda limit_ms: any(select.select(readers, writers, [], limit_ms / 1000))
     poll = select.poll()
     poll.register(link, select.POLLOUT if to_write else select.POLLIN)
-    return bool(poll.poll(seconds * 1000))
+    return poll.poll
 
 
 def listen(path: str) -> socket.socket:

@@ -11,11 +11,11 @@ class UpgradeCall(Call):
     def __init__(self, client: Client, timeout: float | None) -> None:
         super().__init__(client, "upgrade", None, None, timeout)
 
-    def _request(self, timeout: float) -> tuple[Any, ...]:
-        return *super()._request(timeout), 0
+    def request(self, now: float) -> tuple[Any, ...]:
+        return *super().request(now), 0
 
     def _true_error(self, error: Exception) -> Exception:
-        if not self._in_doubt or isinstance(error, OutcomeUnknown):
+        if not self.in_doubt or isinstance(error, OutcomeUnknown):
             return error
         return OutcomeUnknown(
             "the outcome is unknown: the upgrade was sent, and can still take effect after a long "
