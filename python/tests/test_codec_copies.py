@@ -5,6 +5,8 @@ import copy
 import enum
 import io
 import struct
+import sys
+import traceback
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from decimal import Decimal
@@ -141,14 +143,12 @@ class Key:
         return hash(self.part)
 
 
-class Pair(NamedTuple):
-    first: int
+class Span(NamedTuple):
+    start: int
+    end: int
 
-
-class SmallPair(Pair):
-    @classmethod
-    def _make(cls, items):
-        raise ValueError("it is too large")
+    def __len__(self):
+        return self.end - self.start
 
 
 class Shown(enum.Enum):
@@ -192,16 +192,59 @@ def session_without_token():
         lambda: Failure(1),
         lambda: unhashable_key(dict),
         lambda: unhashable_key(set),
-        lambda: SmallPair(1),
+        lambda: Span(0, 10),
         lambda: Shown.ONE,
         zone_without_key,
         session_without_token,
     ],
 )
 def test_a_value_that_cannot_be_decoded_is_refused(make):
-    codec = MsgspecCodec(Box, Guarded, Computed, Failure, Key, SmallPair, Shown, Session)
+    codec = MsgspecCodec(Box, Guarded, Computed, Failure, Key, Span, Shown, Session)
     with pytest.raises((TypeError, ValueError, AttributeError)):
         exact.write(Box([make()]), codec._classes, keeps_sharing=True)
+
+
+def test_a_value_that_is_too_deep_to_decode_is_refused():
+    content, limit = 0, sys.getrecursionlimit()
+    for _ in range(140):
+        content = {"a": content}
+    classes = MsgspecCodec(Box)._classes
+    sys.setrecursionlimit(len(traceback.extract_stack()) + 500)
+    try:
+        with pytest.raises(RecursionError):
+            exact.write(Box(content), classes, keeps_sharing=True)
+    finally:
+        sys.setrecursionlimit(limit)
+
+
+class Marking:
+    def __get__(self, value, kind):
+        return "" if value is None else vars(value)["text"]
+
+    def __set__(self, value, text):
+        vars(value).update(text=text, is_changed=True)
+
+
+@dataclass
+class Page:
+    is_changed: bool = False
+    text: str = Marking()
+
+
+class Point(msgspec.Struct, frozen=True):
+    x: int
+
+    def __copy__(self):
+        return self
+
+
+@pytest.mark.parametrize(
+    "values", [[changed(Page(text="a"), is_changed=False)], [Point(1), Point(2)]]
+)
+def test_a_descriptor_or_a_copy_method_changes_no_stored_value(values):
+    codec = MsgspecCodec(Page, Point)
+    stored = [codec._raftcore_for_copies()._encode_checked(it, False) for it in values]
+    assert list(map(codec.decode, stored)) == values
 
 
 def test_every_generated_value_that_is_written_can_be_decoded():
@@ -224,7 +267,7 @@ class Model(pydantic.BaseModel):
 
 
 class Row(msgspec.Struct, frozen=True):
-    pair: Pair
+    number: int
 
 
 @dataclass(slots=True)
@@ -239,7 +282,7 @@ class Order:
 
 def test_an_ordinary_value_is_written_without_being_decoded(monkeypatch):
     models, when = {UUID(int=1): Model(names=["a"])}, datetime(2030, 1, 2, tzinfo=UTC)
-    order = Order(Decimal(1), when, Color.RED, models, (Row(Pair(1)),), {"b"})
+    order = Order(Decimal(1), when, Color.RED, models, (Row(1),), {"b"})
     codec = MsgspecCodec(Order)
     monkeypatch.delattr("raftcore._host.typed.exact.writer.read")
     nodes = exact.write(order, codec._classes, keeps_sharing=True)

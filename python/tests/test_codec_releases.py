@@ -14,7 +14,7 @@ from generated_values import WideGenerator, observed
 
 import raftcore as raft
 from raftcore._host.native import _decode, _encode, _encode_state
-from raftcore._host.saving import write_digest, write_snapshot
+from raftcore._host.saving import write_digest, write_saved, write_snapshot
 from raftcore.codecs import MsgspecCodec
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "tools"))
@@ -135,17 +135,21 @@ def test_what_the_application_gets_from_save_to_has_the_bytes_of_the_last_releas
             with gzip.open(file, "wb") as inner:
                 super().save_to(inner)
 
-    def written(host_function, machine):
-        host_function(machine.save_to, file := io.BytesIO())
+    class Forwarding(raft.StateMachine):
+        save_to = property(lambda _: Plain().save_to)
+
+    def written(function, *source):
+        function(*source, file := io.BytesIO())
         return file.getvalue()
 
     expected = _encode_state([value], codec=old)
-    assert written(write_snapshot, Inheriting()) == expected
-    assert written(write_snapshot, Delegating()) == expected
-    assert gzip.decompress(written(write_snapshot, Compressing())) == expected
-    assert written(write_digest, Plain()) == expected
-    assert written(lambda write, file: write(file), Plain()) == expected
-    assert len(written(write_snapshot, Plain())) < len(expected)
+    for kind in (Inheriting, Delegating, Forwarding):
+        assert written(write_saved, kind()) == expected
+    assert gzip.decompress(written(write_saved, Compressing())) == expected
+    assert written(write_digest, Plain().save_to) == expected
+    assert written(Plain().save_to) == expected
+    assert len(written(write_saved, Plain())) < len(expected)
+    assert written(write_snapshot, Plain().save_to) == written(write_saved, Plain())
 
 
 def same(one, other):

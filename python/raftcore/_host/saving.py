@@ -78,18 +78,22 @@ def _is_stub_without_state(machine: _Machine) -> bool:
     return is_empty and does_nothing(machine.save)
 
 
+def write_saved(machine: _Machine, native: _SnapshotOutput | io.BytesIO) -> None:
+    """Call the state machine's `save_to` with a file for the snapshot, then close the file."""
+    _write(machine.save_to, _Output(native, type(machine).save_to), io.BufferedWriter)
+
+
 def write_snapshot(
     write: Callable[[BinaryIO], object], native: _SnapshotOutput | io.BytesIO
 ) -> None:
-    """Call `write` with a file for the snapshot, then close the file. `write` is the state
-    machine's `save_to`, or the function that its `freeze` returned."""
-    _write(write, _Output(native, write), io.BufferedWriter)
+    """Like `write_saved`, for the function that `freeze` returned."""
+    _write(write, _Output(native, getattr(write, "__func__", None)), io.BufferedWriter)
 
 
-def snapshot_writer(file: BinaryIO) -> object:
-    """Return the function to which `write_snapshot` has passed `file`, or None."""
+def snapshot_method(file: BinaryIO) -> object:
+    """Return the unbound method that the host has called to write `file`, or None."""
     raw = file.raw if type(file) is io.BufferedWriter else None
-    return raw.writer if isinstance(raw, _Output) else None
+    return raw.method if isinstance(raw, _Output) else None
 
 
 def write_digest(write: Callable[[BinaryIO], object], native: _SnapshotOutput) -> None:
@@ -195,9 +199,9 @@ class _Input(io.RawIOBase):
 class _Output(io.RawIOBase):
     """The raw stream to which a state machine writes a snapshot."""
 
-    def __init__(self, native: _SnapshotOutput | io.BytesIO, writer: object = None) -> None:
+    def __init__(self, native: _SnapshotOutput | io.BytesIO, method: object = None) -> None:
         super().__init__()
-        self._native, self.writer = native, writer
+        self._native, self.method = native, method
         self.is_empty = True
 
     def writable(self) -> bool:

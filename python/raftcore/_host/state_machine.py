@@ -9,7 +9,7 @@ lazy from typing import Any, BinaryIO, ClassVar
 from .._functions import check_not_async, check_not_generator
 from .frozen_format import restore_raw
 from .native import At, _decode, _encode_state
-from .saving import call_restore, saved_state, snapshot_writer
+from .saving import call_restore, saved_state, snapshot_method
 from .typed.codec import Codec, WholeState
 lazy from .typed.parts import copied_part, count_mutable
 
@@ -77,7 +77,7 @@ class StateMachine:
             file.write(_encode_state(state))
             return
         # If the application calls this method, `verify` may compare its bytes with those of 0.1.9.
-        is_copy = getattr(snapshot_writer(file), "__func__", None) is StateMachine.save_to
+        is_copy = snapshot_method(file) is StateMachine.save_to
         file.write(_encode_typed_state(self, state, self._raftcore_codec, is_copy=is_copy))
 
     def restore_from(self, file: BinaryIO) -> None:

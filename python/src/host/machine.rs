@@ -263,7 +263,7 @@ impl Machine {
             }
         });
         let (write, group) = (frozen.ok()??, self.group);
-        Some(Box::new(move |out| write_from(out, writer, group, |py| Ok(write.bind(py).clone()))))
+        Some(Box::new(move |out| write_from(out, writer, group, |py| write.bind(py).clone())))
     }
 
     /// Runs `act` on the Python state machine. If `act` raises an exception, this member stops.
@@ -393,7 +393,7 @@ impl StateMachine for Machine {
     }
 
     fn save(&self, out: &mut dyn Write) -> io::Result<()> {
-        write_from(out, "write_snapshot", self.group, |py| self.object.bind(py).getattr("save_to"))
+        write_from(out, "write_saved", self.group, |py| self.object.bind(py).clone())
     }
 
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()> {
@@ -537,19 +537,18 @@ impl StateMachine for Machine {
     }
 }
 
-/// Writes a state to `out`. The closure `write` returns the Python function that saves the
-/// state. `writer`, a function of `raftcore/_host/saving.py`, calls it with a file for `out`.
+/// Writes a state to `out`. The closure `source` returns the state machine, or the Python function
+/// that saves its copy. `writer`, a function of `raftcore/_host/saving.py`, gets that and a file.
 fn write_from(
     out: &mut dyn Write,
     writer: &str,
     group: Option<u64>,
-    write: impl FnOnce(Python<'_>) -> PyResult<Bound<'_, PyAny>>,
+    source: impl FnOnce(Python<'_>) -> Bound<'_, PyAny>,
 ) -> io::Result<()> {
     _SnapshotOutput::lend(out, |file| {
         call_back(|py| {
-            let written = write(py).and_then(|write| {
-                py.import("raftcore._host.saving")?.call_method1(writer, (write, file))
-            });
+            let module = py.import("raftcore._host.saving");
+            let written = module.and_then(|it| it.call_method1(writer, (source(py), file)));
             written.map(drop).map_err(|error| io::Error::other(report(py, group, &error)))
         })?
     })

@@ -1,11 +1,10 @@
 """A common interface to record classes: dataclasses, named tuples, Structs and pydantic models."""
 
-import copy
 import dataclasses
 import inspect
 import sys
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from contextlib import suppress
 from functools import cached_property
 from types import MemberDescriptorType
@@ -20,6 +19,7 @@ from .parts import _SIMPLE, is_model, other_attributes, per_type
 # The time between the two calls of a default factory, so that a factory that reads a clock gives
 # two different results.
 _CLOCK_SECONDS = 0.001
+_copy_struct = inspect.getattr_static(msgspec.Struct, "__copy__")
 
 
 class Field:
@@ -121,17 +121,15 @@ class Record:
             self._hook = kind.model_post_init if kind.__pydantic_post_init__ else None
         #: These names are stored with each value, so they must be the same in every release.
         self.assigned_by_hook = assigned_by(self._hook, kind)
-        self._set_attribute = _attribute_setter(kind)
 
     @cached_property
     def is_always_readable(self) -> bool:
         """Whether decoding can make an object from any values of its fields, because it passes
         them to no code of the application. An object without values shows that."""
         kind, fields = self.kind, dict.fromkeys(self.fields)
-        if self.private or hasattr(kind, "__del__"):
+        # A named tuple's `_make` calls the class's `__len__`.
+        if self.is_tuple or self.private or hasattr(kind, "__del__"):
             return False
-        if self.is_tuple:
-            return bool(kind._make.__module__ == "collections")
         members = (inspect.getattr_static(kind, name, None) for name in fields)
         if any(hasattr(it, "__set__") and type(it) is not MemberDescriptorType for it in members):
             return False
@@ -149,7 +147,8 @@ class Record:
         """Create an instance with no attributes set, without running the application's code such as
         `__init__`."""
         if self.is_struct:
-            return copy.copy(_blank_struct(self.kind))
+            # The class's own `__copy__` may return the same object.
+            return _copy_struct(_blank_struct(self.kind))
         value: Any = object.__new__(self.kind)
         if self.is_model:
             object.__setattr__(value, "__pydantic_fields_set__", set())
@@ -172,7 +171,7 @@ class Record:
             for name, item in attributes.items():
                 (hidden if name in self.private else vars(value))[name] = item
             return
-        assign = self._set_attribute
+        assign = msgspec.structs.force_setattr if self.is_struct else object.__setattr__
         for name, item in attributes.items():
             assign(value, name, item)
 
@@ -217,13 +216,6 @@ def _fields(kind: Any) -> dict[str, Any]:
         return {it.name: it for it in dataclasses.fields(kind)}
     defaults = dict.fromkeys(kind._fields, dataclasses.MISSING) | kind._field_defaults
     return {name: dataclasses.field(default=it) for name, it in defaults.items()}
-
-
-def _attribute_setter(kind: Any) -> Callable[[Any, str, Any], None]:
-    """Return the fastest function that sets an attribute without the class's own `__setattr__`."""
-    if hasattr(kind, "__struct_fields__"):
-        return msgspec.structs.force_setattr
-    return setattr if kind.__setattr__ is object.__setattr__ else object.__setattr__
 
 
 def _means_no_default(default: object) -> bool:

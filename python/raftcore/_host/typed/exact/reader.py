@@ -168,7 +168,8 @@ class _Reader:
             return record.new_tuple(stored)
         record.assign(value, record.completed(stored))
         fill = partial(record.assign, value, stored)
-        if (made := record.others(value)) or others:
+        # A field's descriptor may have changed another field, but stored values win.
+        if (made := record.others(value)) or others or not record.is_always_readable:
             stored |= made | {key: self.item(it) for key, it in others.items()}
             fill()
         self._steps.append(fill)

@@ -25,6 +25,8 @@ from .reader import enum_member, read
 # The maximum nesting depth of a value. Decoding is recursive, and must stay below Python's default
 # recursion limit.
 _MAX_DEPTH = 150
+# Decoding takes more frames than encoding, so a deeper value may exceed a low recursion limit.
+_USUAL_DEPTH = 10
 
 
 class _Refusal(TypeError):
@@ -96,10 +98,11 @@ class _Writer:
                 self.needs_check |= is_cycle and self._is_command
                 return [known[0]]
             del self._numbers[key]
-        if self._depth == _MAX_DEPTH:
-            raise _Refusal(
-                f"objects nest more than {_MAX_DEPTH} deep: refer to them by a key", value
-            )
+        if self._depth >= _USUAL_DEPTH:
+            self.may_be_unreadable = True
+            if self._depth == _MAX_DEPTH:
+                text = f"objects nest more than {_MAX_DEPTH} deep: refer to them by a key"
+                raise _Refusal(text, value)
         number = len(nodes)
         nodes.append(None)
         self._numbers[key] = (number, value)
@@ -119,7 +122,12 @@ class _Writer:
     def _node(self, value: Any) -> list[Any]:
         kind: Any = value.__class__
         if (name := node_name(kind)) is None:
-            return self._instance(value, kind)
+            if (stored := self._classes.names.get(kind)) is None:
+                return self._pydantic_leaf(value, kind)
+            if not _is_enum(kind):
+                return self._record(value, stored, record_of(kind))
+            self.may_be_unreadable |= id(value) not in _readable_members(kind)
+            return ["enum", stored, self.item(value.value), value.name]
         if kind is list or kind is tuple:
             return self._items([name, None], value)
         if name in LEAVES:
@@ -128,7 +136,7 @@ class _Writer:
         if kind is deque:
             return self._items([name, value.maxlen], value)
         if kind is frozendict and not self._takes_frozendicts:
-            return self._instance(value, kind)
+            return self._pydantic_leaf(value, kind)
         self._note_keys(value)
         if name in SEQUENCES:
             return self._items([name, None], sorted_items(value))
@@ -142,13 +150,7 @@ class _Writer:
                 self.may_be_unreadable = True
                 return
 
-    def _instance(self, value: Any, kind: Any) -> list[Any]:
-        """Return the node for an instance of a class of the application or of pydantic."""
-        if (stored := self._classes.names.get(kind)) is not None:
-            if _is_enum(kind):
-                self.may_be_unreadable |= id(value) not in _readable_members(kind)
-                return ["enum", stored, self.item(value.value), value.name]
-            return self._record(value, stored, record_of(kind))
+    def _pydantic_leaf(self, value: Any, kind: Any) -> list[Any]:
         self.may_be_unreadable = True
         for stored, leaf in self._classes.leaves.items():
             # An annotation such as `IPvAnyAddress` stands for classes that do not derive from it.
