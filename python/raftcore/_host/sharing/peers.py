@@ -15,8 +15,6 @@ from .requests import Job, Requests
 
 # The weight of the calls in progress on all sockets. Beyond it, each socket runs one at a time.
 MAX_WEIGHT = 32 * wire.WINDOW
-# An empty slice of a frame would keep the frame in memory.
-_NOTHING = memoryview(b"")
 
 
 @dataclass
@@ -52,7 +50,7 @@ class Peer:
         self._weight = 0
         # The replies that wait for their frame, and the part of a frame that is not yet sent.
         self._replies: deque[tuple[int | None, tuple[Any, ...]]] = deque()
-        self._unsent = memoryview(wire.frame(wire.GREETING))
+        self._unsent: bytes | memoryview = wire.frame(wire.GREETING)
         peers.all.add(self)
         peers.changed.add(self)
 
@@ -171,18 +169,20 @@ class Peer:
 
     def _send(self) -> None:
         while self._unsent or self._replies:
-            self._unsent = self._unsent or memoryview(wire.frame(self._next_message()))
+            self._unsent = self._unsent or wire.frame(self._next_message())
             try:
                 count = self.socket.send(self._unsent, sockets.NO_SIGNAL)
             except BlockingIOError:
                 return
             self.silent_checks = 0
-            self._unsent = self._unsent[count:] or _NOTHING
-            if self._unsent:
+            if count < len(self._unsent):
+                self._unsent = memoryview(self._unsent)[count:]
                 return
+            self._unsent = b""
 
     def _next_message(self) -> tuple[Any, ...]:
-        batch, size = list[object](), 0
+        batch: list[object] = []
+        size = 0
         while self._replies and self._replies[0][0] is not None and size < sockets.RECEIVE_BYTES:
             batch.append(numbered := self._replies.popleft())
             size += len(numbered[1][1])

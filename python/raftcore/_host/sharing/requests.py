@@ -51,7 +51,7 @@ class Job:
         self._future: _Future | None = None
 
     def timeout(self) -> float:
-        return max(0, self.deadline - time.monotonic())
+        return max(0.0, self.deadline - time.monotonic())
 
     def resume(self, result: object, error: BaseException | None = None) -> None:
         try:
@@ -96,6 +96,8 @@ class Requests:
         self._group = group._with_futures(mailbox, _Future)
         self._metrics = metrics
         self._kind: type[StateMachine] | None = None
+        # The methods that have passed `_check_read`.
+        self._readable: set[str] = set()
         # Whether this member is known to have applied all that earlier owners have acknowledged.
         self._has_caught_up = False
 
@@ -108,7 +110,9 @@ class Requests:
         value = _decode(data, codec=codec)
         try:
             if call == "read":
-                _check_read(kind, key)
+                if key not in self._readable:
+                    _check_read(kind, key)
+                    self._readable.add(key)
                 result = yield from _read(group, key, value, codec, job.timeout())
             else:
                 _check_command(kind, value)
