@@ -220,8 +220,17 @@ pub unsafe extern "C" fn raftcore_snapshot_reader_read(
             let buffer = slice::array_mut(buffer.cast::<u8>(), size, "buffer")?;
             (of_reader(reader)?, buffer, Out::required(len, "len")?)
         };
-        let read = reader.lock().read(buffer);
-        len.write(read.map_err(raftcore_log::Error::from)?);
+        // Fill the buffer, because each call clears all of it.
+        let (mut reader, mut count) = (reader.lock(), 0);
+        loop {
+            match reader.read(&mut buffer[count..]) {
+                Ok(read @ 1..) => count += read,
+                Err(error) if count == 0 => return Err(raftcore_log::Error::from(error).into()),
+                // After some bytes, the next call reports the error.
+                _ => break,
+            }
+        }
+        len.write(count);
         Ok(())
     })
 }

@@ -74,6 +74,27 @@ static void contents_are_complete(raftcore_storage *storage, const raftcore_snap
     raftcore_snapshot_reader_destroy(reader);
 }
 
+/* A read clears its whole buffer, so short reads into a large one would take quadratic time. */
+static void one_read_fills_a_large_buffer(raftcore_storage *storage, const raftcore_snapshot *about)
+{
+    static uint8_t all[3 << 20];
+    raftcore_snapshot_writer *writer;
+    raftcore_snapshot *snapshot;
+    size_t len;
+    for (size_t i = 0; i < sizeof all; i++) all[i] = byte_at(i);
+    OK(raftcore_storage_write_snapshot(storage, about, &writer, &error));
+    OK(raftcore_snapshot_writer_write(writer, all, sizeof all - 1, &error));
+    OK(raftcore_snapshot_writer_finish(writer, &snapshot, &error));
+    raftcore_snapshot_writer_destroy(writer);
+    memset(all, 0xff, sizeof all);
+    raftcore_snapshot_reader *reader = reader_of(storage, snapshot);
+    OK(raftcore_snapshot_reader_read(reader, all, sizeof all, &len, &error));
+    CHECK_EQ(len, sizeof all - 1);
+    for (size_t i = 0; i < len; i++) CHECK(all[i] == byte_at(i));
+    raftcore_snapshot_reader_destroy(reader);
+    raftcore_snapshot_destroy(snapshot);
+}
+
 /* Sends a snapshot message and its contents, as a transport would. */
 static void send_snapshot(struct member *from, struct member *to, const raftcore_message *message)
 {
@@ -111,6 +132,7 @@ int main(void)
     raftcore_snapshot about = RAFTCORE_SNAPSHOT_INIT;
     size_t pieces = 0;
     about.index = leader->applied;
+    one_read_fills_a_large_buffer(leader->storage, &about);
     raftcore_snapshot *own = written(leader->storage, &about, next_of_state, &pieces);
     CHECK_EQ(own->term, 1);
     CHECK_EQ(own->conf_state->voters.count, 3);
