@@ -4,7 +4,7 @@
 //! expires once the log has grown by many entries since its last use. All members expire it at the
 //! same index.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::engine::formats::command::SessionHeader;
 use crate::types::codec::{Put, Take};
@@ -43,6 +43,8 @@ struct Session {
 pub(crate) struct Sessions {
     last: u64,
     sessions: BTreeMap<u64, Session>,
+    /// The `last_used` and the number of each session, which is the order of eviction.
+    by_use: BTreeSet<(u64, u64)>,
 }
 
 /// The result of looking up a command in a session.
@@ -61,15 +63,15 @@ pub(crate) enum Known {
 impl Sessions {
     /// Opens a session for the log entry at `index`. Returns the session's number.
     pub(crate) fn open(&mut self, index: u64) -> u64 {
-        self.sessions
-            .retain(|_, session| index.saturating_sub(session.last_used) <= MAX_IDLE_ENTRIES);
-        if self.sessions.len() >= MAX_SESSIONS {
-            let oldest = self.sessions.iter().min_by_key(|(_, session)| session.last_used);
-            if let Some(&oldest) = oldest.map(|(number, _)| number) {
-                self.sessions.remove(&oldest);
-            }
+        while let Some(&(last_used, oldest)) = self.by_use.first()
+            && (index.saturating_sub(last_used) > MAX_IDLE_ENTRIES
+                || self.sessions.len() >= MAX_SESSIONS)
+        {
+            self.by_use.pop_first();
+            self.sessions.remove(&oldest);
         }
         self.last += 1;
+        self.by_use.insert((index, self.last));
         self.sessions.insert(self.last, Session { last_used: index, ..Session::default() });
         self.last
     }
@@ -89,9 +91,13 @@ impl Sessions {
 
     /// Stores the result of a command, and drops the results that the client has acknowledged.
     pub(crate) fn note(&mut self, header: SessionHeader, index: u64, outcome: &Outcome) {
-        let SessionHeader { session, command, acknowledged } = header;
-        let Some(session) = self.sessions.get_mut(&session) else { return };
-        session.last_used = index;
+        let SessionHeader { session: number, command, acknowledged } = header;
+        let Some(session) = self.sessions.get_mut(&number) else { return };
+        if session.last_used != index {
+            self.by_use.remove(&(session.last_used, number));
+            self.by_use.insert((index, number));
+            session.last_used = index;
+        }
         session.results.insert(command, outcome.clone());
         if acknowledged > session.acknowledged {
             session.acknowledged = acknowledged;
@@ -115,7 +121,7 @@ impl Sessions {
     }
 
     pub(crate) fn decode(from: &mut Take<'_>) -> Option<Self> {
-        let mut all = Self { last: from.u64()?, sessions: BTreeMap::new() };
+        let mut all = Self { last: from.u64()?, ..Self::default() };
         for _ in 0..from.u32()? {
             let number = from.u64()?;
             let last_used = from.u64()?;
@@ -126,6 +132,7 @@ impl Sessions {
             }
             all.sessions.insert(number, session);
         }
+        all.by_use = all.sessions.iter().map(|(&number, it)| (it.last_used, number)).collect();
         Some(all)
     }
 }
@@ -160,5 +167,41 @@ mod tests {
         assert_eq!(sessions.look_up(header(old, 1), at), Known::Expired);
         assert_eq!(sessions.look_up(header(new, 1), at), Known::New);
         assert_eq!(sessions.look_up(header(99, 1), at), Known::Expired, "never opened");
+    }
+
+    /// The rule of eviction as a scan of all sessions: each one's `last_used`, by its number.
+    fn open_in_model(model: &mut BTreeMap<u64, u64>, number: u64, index: u64) {
+        model.retain(|_, last_used| index - *last_used <= MAX_IDLE_ENTRIES);
+        if model.len() >= MAX_SESSIONS {
+            let oldest = *model.iter().min_by_key(|(_, last_used)| **last_used).unwrap().0;
+            model.remove(&oldest);
+        }
+        model.insert(number, index);
+    }
+
+    #[test]
+    fn a_full_table_evicts_the_sessions_that_a_scan_would_also_after_a_restore() {
+        let mut random = fastrand::Rng::with_seed(1);
+        let mut sessions = Sessions::default();
+        let full = MAX_SESSIONS as u64;
+        let mut model: BTreeMap<_, _> = (0..full).map(|n| (sessions.open(n / 8), n / 8)).collect();
+        let mut index = full / 8;
+        for step in 0..600 {
+            // From the middle on, the oldest sessions expire before the table is full.
+            index = if step == 300 { MAX_IDLE_ENTRIES } else { index + random.u64(0..2) };
+            let used = model.keys().next().unwrap() + random.u64(0..20);
+            if random.bool() && sessions.look_up(header(used, step), index) == Known::New {
+                sessions.note(header(used, step), index, &Ok(Vec::new()));
+                model.insert(used, index);
+            } else {
+                open_in_model(&mut model, sessions.open(index), index);
+            }
+            if step % 50 == 0 {
+                let mut bytes = Vec::new();
+                sessions.encode(&mut bytes);
+                sessions = Sessions::decode(&mut Take(&bytes)).unwrap();
+            }
+            assert!(sessions.sessions.keys().eq(model.keys()), "step {step}");
+        }
     }
 }
