@@ -8,15 +8,18 @@ import (
 	"go.etcd.io/raft/v3"
 )
 
+// ctx can be cancelled, as a service's contexts can. A library may have a shortcut for others.
+var ctx, _ = context.WithCancel(context.Background())
+
 // Node is a [harness.Node].
 type Node struct {
 	raft.Node
 	Store Storage
 }
 
-func (n Node) Campaign()              { Must(n.Node.Campaign(context.Background())) }
-func (n Node) Propose(payload []byte) { Must(n.Node.Propose(context.Background(), payload)) }
-func (n Node) Step(message Message)   { Must(n.Node.Step(context.Background(), message)) }
+func (n Node) Campaign()              { Must(n.Node.Campaign(ctx)) }
+func (n Node) Propose(payload []byte) { Must(n.Node.Propose(ctx, payload)) }
+func (n Node) Step(message Message)   { Must(n.Node.Step(ctx, message)) }
 func (n Node) Compact(index uint64)   { Must(n.Store.Compact(index)) }
 
 func (n Node) HandleReady(send func(uint64, Message), apply func(uint64, []byte)) {
