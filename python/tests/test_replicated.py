@@ -1,6 +1,7 @@
 """Tests of `@replicated` methods, and of encoding their arguments of built-in types."""
 
 import asyncio
+import inspect
 import math
 import pickle
 import time
@@ -84,6 +85,33 @@ def test_a_call_with_wrong_arguments_is_refused_before_it_is_replicated(tmp_path
             with pytest.raises(TypeError):
                 wrong()
         assert ledger.pay("ann", 1) == 1
+
+
+def test_valid_calls_are_bound_once_and_let_no_wrong_arguments_pass(tmp_path, monkeypatch):
+    class Fresh(Ledger):
+        pay = raft.replicated(Ledger.pay.method)
+
+    bind, bound = inspect.Signature.bind, []
+    monkeypatch.setattr(
+        inspect.Signature, "bind", lambda *it, **named: bound.append(bind(*it, **named))
+    )
+    with raft.Host(tmp_path, id=1, members={1: "127.0.0.1:0"}) as host:
+        host.group(ledger := Fresh())
+        for _ in range(2):
+            ledger.pay("ann", 1)
+            ledger.pay("ann", amount=1)
+            ledger.pay("ann", 1, note="tea")
+            for wrong in (
+                lambda: ledger.pay("ann"),
+                lambda: ledger.pay("ann", 1, "tea"),
+                lambda: ledger.pay("ann", note="tea"),
+                lambda: ledger.pay("ann", 1, amount=1),
+                lambda: ledger.move("ann", 1),
+            ):
+                with pytest.raises(TypeError):
+                    wrong()
+        assert ledger.pay("ann", 1) == 7
+    assert len(bound) == 3
 
 
 def test_a_state_that_cannot_be_saved_is_refused_when_the_group_opens(tmp_path):

@@ -13,6 +13,9 @@ from .native import At, _encode_state
 from .state_machine import StateMachine, overrides
 lazy from .protocols import _Group
 
+# A method with `**named` accepts any number of them.
+_MAX_SHAPES = 64
+
 
 class _Replicated:
     """The descriptor behind `@replicated`, which turns each call of a method into a command."""
@@ -20,6 +23,8 @@ class _Replicated:
     def __init__(self, method: Callable[..., Any]) -> None:
         self.method = method
         self._signature: inspect.Signature | None = None
+        # The calls that have passed, each as its number of positional arguments and its names.
+        self._valid_shapes: set[tuple[int | str, ...]] = set()
         self.__wrapped__ = method
         self.__doc__ = method.__doc__
 
@@ -46,10 +51,14 @@ class _Replicated:
     def _check(self, instance: Any, arguments: Any, named: Any) -> None:
         """Check a method call's arguments before proposing it. Invalid arguments would raise in
         `apply`, which would stop all members."""
+        if (shape := (len(arguments), *named)) in self._valid_shapes:
+            return
         if self._signature is None:
             # The annotations may name what the program imports only for type checkers.
             self._signature = inspect.signature(self.method, annotation_format=Format.FORWARDREF)
         self._signature.bind(instance, *arguments, **named)
+        if len(self._valid_shapes) < _MAX_SHAPES:
+            self._valid_shapes.add(shape)
 
 
 def replicated[**Parameters, Result](
