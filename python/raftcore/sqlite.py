@@ -149,7 +149,7 @@ class Database(StateMachine):
         """Prepare `state_digest` without a commit. Return False if only `persist` can."""
         if self._raftcore_has_own_digest_or_commit():
             return False
-        self._raftcore_db._in_transaction()  # Raises if a read has ended the transaction.
+        self._raftcore_db._check_transaction()  # Raises if a read has ended the transaction.
         return True
 
     def _raftcore_has_own_digest_or_commit(self) -> bool:
@@ -195,7 +195,7 @@ class Database(StateMachine):
     def _raftcore_check_transaction(self) -> None:
         """Raise if a read has ended the transaction."""
         if not self._raftcore_db.in_transaction:
-            self._raftcore_db._in_transaction()
+            self._raftcore_db._check_transaction()
 
     def _raftcore_on_deadline(self, at: At) -> None:
         with self._raftcore_db._change(at):

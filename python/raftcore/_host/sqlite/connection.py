@@ -26,8 +26,12 @@ _ALTERATIONS = (
     sqlite3.SQLITE_DROP_VIEW,
     sqlite3.SQLITE_DROP_VTABLE,
 )
-_WRITES = (sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_DELETE)
-_STATISTICS = ("sqlite_stat1", "sqlite_stat4")
+# The write gives `lastrowid` and `changes()` the same value on all members.
+_BEGIN_CHANGE = ("REPLACE INTO raft_mark VALUES (0, NULL)", "SAVEPOINT raft_mark")
+# Full-text tables keep new terms in memory until a savepoint begins. A digest would miss those, and
+# so would a search after a reload of the schema.
+_END_CHANGE = ("SAVEPOINT raft_flush", "RELEASE raft_mark")
+_UNDO_CHANGE = ("ROLLBACK TO raft_mark", "RELEASE raft_mark")
 _NAME_A_TABLE = "with ANALYZE, name a table, as in `ANALYZE stock`"
 _SECOND_WRITER = (
     "another connection has written to the SQLite file, checkpointed it or locked it: end that "
@@ -44,10 +48,24 @@ _ENDED_BY_READ = (
 class GuardedConnection(CursorOwner):
     """Keeps one transaction open between commits, which is read-only outside `_change`."""
 
+    # The attributes that each statement or command uses.
+    __slots__ = (
+        "__dict__",
+        "__weakref__",
+        "_failure",
+        "_functions",
+        "_has_changes",
+        "_has_new_schema",
+        "_has_new_statistics",
+        "_has_second_rules",
+        "_is_command",
+        "_is_trusted",
+        "_refusal",
+    )
+
     def __init__(self, path: Path | str) -> None:
-        # The host calls one method at a time, but from several threads. SQLite asks the authorizer
-        # only when it prepares a statement, so a cached statement would escape the rules.
-        super().__init__(path, isolation_level=None, check_same_thread=False, cached_statements=0)
+        # The host calls one method at a time, but from several threads.
+        super().__init__(path, isolation_level=None, check_same_thread=False)
         sqlite3.Cursor(self).executescript(f"""
             PRAGMA page_size = 4096;
             PRAGMA journal_mode = WAL;
@@ -120,8 +138,10 @@ class GuardedConnection(CursorOwner):
         self._functions.is_failure_of_program = self._functions.has_hidden_memory_error = False
 
     def _on_prepare(self, sql: str) -> None:
-        is_checked = self._is_command or self._functions.is_trial
-        if self._is_trusted or not (is_checked and self._has_format_3):
+        if self._is_trusted:
+            return
+        self._functions.time_of_read = None
+        if not ((self._is_command or self._functions.is_trial) and self._has_format_3):
             return
         self._on_statement()
         try:
@@ -231,6 +251,7 @@ class GuardedConnection(CursorOwner):
             text_factory, self.text_factory = self.text_factory, bytearray
             self._is_trusted = True
             try:
+                self._invalidate()
                 with closing(sqlite3.Cursor(self)) as cursor:
                     yield cursor.execute(sql, values)
             finally:
@@ -246,9 +267,25 @@ class GuardedConnection(CursorOwner):
             self._end_cursors()
             self._is_trusted = True
             try:
+                self._invalidate()
                 cursor = sqlite3.Cursor(self)
                 for statement in statements:
                     cursor.execute(statement)
+            finally:
+                self._is_trusted = False
+
+    def _run_in_change(self, statements: tuple[str, ...], *, writes: bool | None = None) -> None:
+        """Like `_run`, for the statements that surround a change, and without emptying the cache.
+        `writes` first allows or forbids writing."""
+        with self._lock:
+            if self._cursors:
+                self._end_cursors()
+            self._is_trusted = True
+            try:
+                if writes is not None:
+                    self._set_writable(writes)
+                if statements:
+                    self._run_routine(statements)
             finally:
                 self._is_trusted = False
 
@@ -318,9 +355,8 @@ class GuardedConnection(CursorOwner):
     def _change(self, position: At | int, *, is_command: bool = False) -> Generator[None]:
         """Allow writes, for a command, a timer, or the migration with this number. Rejected undoes
         them, and any other exception abandons the transaction."""
-        # The write gives `lastrowid` and `changes()` the same value on all members.
-        reset = "REPLACE INTO raft_mark VALUES (0, NULL)"
-        self._in_transaction("PRAGMA query_only = OFF", reset, "SAVEPOINT raft_mark")
+        self._check_transaction()
+        self._run_in_change(_BEGIN_CHANGE, writes=True)
         self._has_changes, self._has_new_schema, self._is_command = True, False, is_command
         self._on_statement()
         self._functions.position, self._functions.draws = position, 0
@@ -329,12 +365,12 @@ class GuardedConnection(CursorOwner):
             yield
             if self._has_new_schema and not self._failure:
                 self._check_schema()
-            # Full-text tables keep new terms in memory until a savepoint begins. A digest would
-            # miss those, and so would a search after a reload of the schema.
-            self._in_transaction("SAVEPOINT raft_flush", "RELEASE raft_mark")
+            self._check_transaction()
+            self._run_in_change(_END_CHANGE)
         except Rejected as rejection:
             self._note_context(rejection)
-            self._in_transaction("ROLLBACK TO raft_mark", "RELEASE raft_mark")
+            self._check_transaction()
+            self._run_in_change(_UNDO_CHANGE)
             raise
         except BaseException as error:
             self._explain(error)
@@ -345,19 +381,18 @@ class GuardedConnection(CursorOwner):
             raise
         finally:
             self._functions.position, self._is_command = None, False
-            self._run("PRAGMA query_only = ON")
+            self._run_in_change((), writes=False)
             # Otherwise a member that restarts would choose other query plans than the rest.
             if self._has_new_statistics and self._has_second_rules:
                 self._reload_schema()
 
-    def _in_transaction(self, *statements: str) -> None:
+    def _check_transaction(self) -> None:
         if self._failure:
             self._abandon()
             reason = str(self._failure) or "out of memory"
             raise RuntimeError(f"SQLite failed: {reason}") from self._failure
         if not self.in_transaction:
             raise RuntimeError(self._no_transaction)
-        self._run(*statements)
 
     def _check_schema(self) -> None:
         """Raise Rejected for the parts of a definition that the authorizer is not asked about."""
@@ -379,17 +414,26 @@ class GuardedConnection(CursorOwner):
     def _authorize(
         self, action: int, first: str | None, second: str | None, schema: str | None, _: object
     ) -> int:
+        if self._is_trusted and self._unusual_count:  # The cache needs no second notice.
+            return sqlite3.SQLITE_OK
+        first, second = (first or "").lower(), (second or "").lower()
+        is_ordinary = rules.is_ordinary(
+            action, first, second, schema, has_second_rules=self._has_second_rules
+        )
+        if is_ordinary and self.in_transaction:
+            self._ordinary_count += 1
+            return sqlite3.SQLITE_OK
+        self._unusual_count += 1
         if self._is_trusted:
             return sqlite3.SQLITE_OK
         self._has_new_schema |= action in _DEFINITIONS
         self._alterations += action in _ALTERATIONS
-        if action == sqlite3.SQLITE_ANALYZE or (action in _WRITES and first in _STATISTICS):
+        if action == sqlite3.SQLITE_ANALYZE or (
+            action in rules.WRITES and first in rules.STATISTICS
+        ):
             # A read can prepare such a statement, as with EXPLAIN, but cannot run it.
             self._has_new_statistics |= self._functions.position is not None
-        # Each statement of each cursor passes here, and needs a new reading of the clock.
-        self._functions.time_of_read = None
-        refusal = self._why_refused(action, (first or "").lower(), (second or "").lower(), schema)
-        if refusal:
+        if refusal := self._why_refused(action, first, second, schema):
             self._refusal = refusal
             return sqlite3.SQLITE_DENY
         return sqlite3.SQLITE_OK

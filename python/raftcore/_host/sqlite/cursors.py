@@ -6,12 +6,17 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
-from weakref import WeakSet
+from weakref import ref
 
 from .errors import hides_memory_error
+from .statement_cache import CachingConnection, is_cacheable
 
 _ENDED = "Cannot operate on a closed cursor: fetch rows in the command or read that selects them"
 _ERRORS = (sqlite3.Error, MemoryError, OverflowError, ValueError, TypeError, BufferError)
+_SCRIPT = object()  # In place of the parameters.
+_execute = sqlite3.Cursor.execute
+_fetchone = sqlite3.Cursor.fetchone
+_fetchall = sqlite3.Cursor.fetchall
 _next_row = sqlite3.Cursor.__next__
 
 
@@ -27,25 +32,24 @@ class GuardedCursor(sqlite3.Cursor):
     _raftcore_is_ended = False
 
     def execute(self, sql: str, parameters: Any = (), /) -> Self:
-        return self._raftcore_start(super().execute, sql, parameters)
+        return self._raftcore_start(_execute, sql, parameters, is_cacheable(sql, parameters))
 
     def executemany(self, sql: str, parameters: Any, /) -> Self:
-        return self._raftcore_start(super().executemany, sql, parameters)
+        return self._raftcore_start(sqlite3.Cursor.executemany, sql, parameters, False)
 
     def executescript(self, script: str, /) -> Self:
-        return self._raftcore_start(super().executescript, script)
+        return self._raftcore_start(sqlite3.Cursor.executescript, script, _SCRIPT, False)
 
     def fetchone(self) -> Any:
-        return self._raftcore_fetch(super().fetchone)
+        return self._raftcore_fetch(_fetchone)
 
     def fetchmany(self, size: int | None = None) -> list[Any]:
-        rows: list[Any] = self._raftcore_fetch(
-            super().fetchmany, self.arraysize if size is None else size
-        )
+        size = self.arraysize if size is None else size
+        rows: list[Any] = self._raftcore_fetch(sqlite3.Cursor.fetchmany, size)
         return rows
 
     def fetchall(self) -> list[Any]:
-        rows: list[Any] = self._raftcore_fetch(super().fetchall)
+        rows: list[Any] = self._raftcore_fetch(_fetchall)
         return rows
 
     def __next__(self) -> Any:
@@ -59,19 +63,28 @@ class GuardedCursor(sqlite3.Cursor):
                 self._raftcore_on_fetch_error(error)
                 raise
 
-    def _raftcore_start(self, method: Callable[..., object], sql: str, *arguments: object) -> Self:
+    def _raftcore_start(
+        self, method: Callable[..., object], sql: str, values: Any, may_cache: bool
+    ) -> Self:
         db = self.connection
         db._on_statement()
-        self._raftcore_is_ended = False
+        if self._raftcore_is_ended:  # Most cursors so never need a dict.
+            self._raftcore_is_ended = False
         with db._lock:
             count = db._prepared_count
+            db._next_cache = db._statements if may_cache else None
             try:
-                method(sql, *arguments)
+                if values is _SCRIPT:
+                    method(self, sql)
+                else:
+                    method(self, sql, values)
             except _ERRORS as error:
+                if may_cache:
+                    db._forget(sql)
                 db._on_error(error, sql, is_prepared=db._prepared_count > count)
                 raise
         if super().description:
-            db._cursors.add(self)
+            db._cursors.add(ref(self, db._cursors.discard))
         return self
 
     def _raftcore_fetch(self, method: Callable[..., Any], *arguments: object) -> Any:
@@ -79,7 +92,7 @@ class GuardedCursor(sqlite3.Cursor):
             raise sqlite3.ProgrammingError(_ENDED)
         with self.connection._lock:
             try:
-                return method(*arguments)
+                return method(self, *arguments) if arguments else method(self)
             except _ERRORS as error:
                 self._raftcore_on_fetch_error(error)
                 raise
@@ -109,23 +122,17 @@ class _OneOffCursor(GuardedCursor):
         self.close()
 
 
-class CursorOwner(sqlite3.Connection):
+class CursorOwner(CachingConnection):
     """A connection whose cursors are all GuardedCursors."""
+
+    __slots__ = ("_cursors", "_lock")
 
     def __init__(self, path: Path | str, **options: Any) -> None:
         super().__init__(path, **options)
-        # The cursors whose statements may be unfinished.
-        self._cursors: WeakSet[GuardedCursor] = WeakSet()
+        # The cursors whose statements may be unfinished. A WeakSet would slow each query down.
+        self._cursors: set[ref[GuardedCursor]] = set()
         # Held during each call of SQLite. `sqlite3` crashes if the connection closes meanwhile.
         self._lock = threading.RLock()
-        self._prepared_count = 0
-
-    def __call__(self, sql: str, /) -> Any:
-        """Prepare a statement. `sqlite3` calls this for each one that it has not cached."""
-        self._on_prepare(sql)
-        statement = super().__call__(sql)
-        self._prepared_count += 1
-        return statement
 
     def cursor(self, factory: Any = GuardedCursor) -> Any:
         return super().cursor(_guarded(factory))
@@ -148,13 +155,11 @@ class CursorOwner(sqlite3.Connection):
 
     def _end_cursors(self) -> None:
         while self._cursors:
-            self._cursors.pop()._raftcore_end()
+            if (cursor := self._cursors.pop()()) is not None:
+                cursor._raftcore_end()
 
     def _on_statement(self) -> None:
         """Called before a cursor executes a statement."""
-
-    def _on_prepare(self, sql: str) -> None:
-        """Called before any cursor prepares a statement, also one from `sqlite3.Cursor(db)`."""
 
     def _on_error(self, error: BaseException, statement: str | None, *, is_prepared: bool) -> None:
         """Called with a cursor's error, before the application can hide it. `statement` is None

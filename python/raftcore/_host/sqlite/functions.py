@@ -141,7 +141,7 @@ class Functions:
 
     def _now(self, has_time: bool) -> str:
         if self.position is None:
-            # As in SQLite, the time stands still until another statement is prepared.
+            # As in SQLite, the time stands still until another statement begins.
             if self.time_of_read is None:
                 self.time_of_read = str(self._call("strftime", ["%Y-%m-%d %H:%M:%f"]))
             return self.time_of_read

@@ -118,7 +118,7 @@ def try_on_rows(db: GuardedConnection, scripts: Sequence[str], done: int) -> Non
         log_warning("the upgrade makes no trial, because SQLite's statistics have changed")
         return
     had_second_rules = db._has_second_rules
-    db._in_transaction()  # The observer must start while this member has the write lock.
+    db._check_transaction()  # The observer must start while this member has the write lock.
     observer = Observer(db._path)
     db._functions.is_trial = True
     try:

@@ -35,6 +35,10 @@ _LOCAL_NAMES = """total_changes sqlite_version sqlite_source_id sqlite_compileop
     sqlite_compileoption_used sqlite_offset"""
 _LOCAL_FUNCTIONS = frozenset(_LOCAL_NAMES.split())
 
+STATISTICS = ("sqlite_stat1", "sqlite_stat4")
+WRITES = (sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_DELETE)
+_ON_ROWS = (sqlite3.SQLITE_READ, sqlite3.SQLITE_SELECT, sqlite3.SQLITE_RECURSIVE, *WRITES)
+
 _READING_PRAGMAS = """table_info table_xinfo table_list index_list index_info foreign_key_list
     foreign_key_check integrity_check quick_check data_version page_size page_count"""
 # `foreign_keys` has no effect inside a transaction.
@@ -45,12 +49,28 @@ _ON = ("on", "1", "true", "yes")
 _LOCAL_TABLE_NAMES = """pragma_cache_size pragma_page_count pragma_data_version dbstat sqlite_stmt
     sqlite_dbpage sqlite_memstat"""
 _LOCAL_TABLES = frozenset(_LOCAL_TABLE_NAMES.split())
+_OWN_TABLES = ("raft_mark", "raft_migrations")
+_SPECIAL_TABLES = _LOCAL_TABLES.union(_OWN_TABLES, STATISTICS)
 _LOCAL_PRAGMAS = ("data_version", "page_count")
 _LOCAL_SETTINGS = ("cache_size", "mmap_size")
 _ONLY_IN_READS = "can differ between members: use it in a read, and pass the value in the command"
-_WORDS = ("rollback", "pragma", "alter")
-_ANY_WORD = re.compile(rf"\b({'|'.join(_WORDS)})\b", re.ASCII)
+_ANY_WORD = re.compile(r"\b(rollback|pragma|alter)\b", re.ASCII)
 _ROLLBACK = f"{SHARED_TRANSACTION}: write ABORT instead of ROLLBACK"
+
+
+def is_ordinary(
+    action: int, first: str, second: str, schema: str | None, *, has_second_rules: bool
+) -> bool:
+    """Whether all reads and writes may do this in every format, and it changes nothing but rows.
+    The authorizer allows such an action without a further check."""
+    if first in _SPECIAL_TABLES or second in _OWN_TABLES:
+        return False
+    if action in _ON_ROWS:
+        return schema == "main" or action != sqlite3.SQLITE_INSERT
+    if action == sqlite3.SQLITE_FUNCTION:
+        return refusal_of_function(second, has_second_rules=has_second_rules) is None
+    # Each full-text table runs this one.
+    return action == sqlite3.SQLITE_PRAGMA and first == "data_version"
 
 
 def refusal_of_pragma(name: str, value: str, *, needs_foreign_keys: bool) -> str | None:
@@ -83,7 +103,8 @@ def refusal_of_command(sql: str, *, has_second_rules: bool) -> str | None:
     """Return why a command in format 3 must not prepare this statement, or None."""
     # Most statements have none of these words, and splitting them would take long.
     lower = sql.lower()
-    if not any(word in lower for word in _WORDS) or not _ANY_WORD.search(lower):
+    has_word = "rollback" in lower or "pragma" in lower or "alter" in lower
+    if not has_word or not _ANY_WORD.search(lower):
         return None
     tokens = sql_text.tokens(sql)
     if sql_text.has_rollback_clause(tokens):
@@ -119,7 +140,7 @@ def refusal_of_action(
             return OWN_TRANSACTION
         case sqlite3.SQLITE_ATTACH | sqlite3.SQLITE_INSERT if schema != "main":
             return NOT_MAIN
-        case _ if "raft_mark" in (first, second) or "raft_migrations" in (first, second):
+        case _ if first in _OWN_TABLES or second in _OWN_TABLES:
             return OWN_TABLES
         case _:
             return None
