@@ -48,6 +48,9 @@ class Machine(Gated, codec=CODEC):
     def since(self, start=0):
         return self.jobs[start:]
 
+    def twice(self):
+        return [self.jobs, self.jobs]
+
     def fail(self, name):
         raise {"key": KeyError("tea"), "exit": SystemExit("\udc80")}[name]
 
@@ -116,6 +119,11 @@ def test_values_arrive_unchanged(shared, client):
     values = [None, b"", b"\xc1py1", (1, {2}), {3: [2**70]}, Pay(Decimal("1.50")), bytes(4 << 20)]
     assert [client.propose(value) for value in values] == values
     assert client.read("since", 1) == client.read("since", start=1) == values[1:]
+
+
+def test_read_copies_a_list_that_its_result_has_twice_as_in_the_owner(shared, client):
+    for first, second in (client.read("twice"), shared.read(Machine.twice)):
+        assert first is not second
 
 
 def test_request_id_is_common_to_owner_and_client(shared, client):

@@ -131,7 +131,7 @@ def is_same_clock(reply: tuple[Any, ...], asked_at: float) -> bool:
 
 def encode_read_result(value: object, codec: Codec | None) -> bytes:
     """Such a result is only decoded again, so the codec may choose a shorter form."""
-    return _encode(value) if codec is None else encode_value(value, codec._raftcore_for_copies())
+    return _encode(value, None if codec is None else codec._raftcore_for_copies())
 
 
 def encode_value(value: object, codec: Codec | None) -> bytes:

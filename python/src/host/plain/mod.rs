@@ -208,8 +208,9 @@ const fn command_forms(format_version: u32) -> Forms {
 
 /// Encodes a value: `bytes` unchanged, other plain values as MessagePack.
 #[pyfunction]
-pub(crate) fn _encode<'py>(value: &Bound<'py, PyAny>) -> PyResult<Bound<'py, PyBytes>> {
-    Ok(PyBytes::new(value.py(), &Values::default().encode(value)?))
+#[pyo3(signature = (value, codec=None))]
+pub(crate) fn _encode<'py>(value: &Bound<'py, PyAny>, codec: Codec<'py>) -> Value<'py> {
+    Ok(PyBytes::new(value.py(), &encode_with(codec, value)?).into_any())
 }
 
 /// Encodes a state machine's state. The state may contain the same container twice, for example one
