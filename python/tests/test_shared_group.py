@@ -215,6 +215,8 @@ def test_wrong_calls_of_replicated_methods_stop_no_member(socket_path, client):
         with pytest.raises(raft.UsageError, match="call propose"):
             client.read("double", 1)
         assert client.propose(("double", [2], {})) == 4
+        with pytest.raises(TypeError):
+            client.propose(("double", [2], []))
 
 
 def test_database_can_be_read_but_not_closed(socket_path, client):

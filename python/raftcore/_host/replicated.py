@@ -51,7 +51,8 @@ class _Replicated:
     def _check(self, instance: Any, arguments: Any, named: Any) -> None:
         """Check a method call's arguments before proposing it. Invalid arguments would raise in
         `apply`, which would stop all members."""
-        if (shape := (len(arguments), *named)) in self._valid_shapes:
+        # A worker can send anything as `named`, and `**` refuses all but a mapping.
+        if (shape := (len(arguments), *{**named})) in self._valid_shapes:
             return
         if self._signature is None:
             # The annotations may name what the program imports only for type checkers.
