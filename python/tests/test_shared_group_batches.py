@@ -29,7 +29,7 @@ from test_shared_group import (
 
 import raftcore as raft
 from raftcore import NotAccepted, OutcomeUnknown, aio
-from raftcore._host.sharing import calls, links, owner, wire
+from raftcore._host.sharing import calls, links, owner, sockets, wire
 from raftcore.codecs import MsgspecCodec
 
 
@@ -105,6 +105,54 @@ def test_typed_result_of_a_read_is_sent_in_the_short_form(socket_path):
         short = wire.encode_read_result([pay], CODEC)
         assert len(short) < len(wire.encode_value([pay], CODEC))
         assert run(socket_path, lambda it: it.read("since"), CODEC) == [pay]
+
+
+def test_reads_share_a_socket_only_after_a_small_result_of_their_method(socket_path, monkeypatch):
+    class Zeros(Machine):
+        def zeros(self, count):
+            return bytes(count)
+
+    async def main(client):
+        was_alone = []
+        for count in (1, 1, 1 << 20, 1 << 20, 1, 1):
+            alone.clear()
+            assert await client.read("zeros", count) == bytes(count)
+            was_alone.append(bool(alone))
+        assert was_alone == [True, False, False, True, True, False]
+
+    alone, attempt = [], calls.Call.attempt_alone
+    monkeypatch.setattr(calls.Call, "attempt_alone", lambda *it: alone.append(1) or attempt(*it))
+    with sharing(Zeros(), socket_path):
+        run(socket_path, main)
+
+
+def test_calls_that_wait_for_an_owner_look_for_it_together(socket_path, monkeypatch):
+    async def main(client):
+        writes = asyncio.create_task(outcomes(map(client.propose, range(100))))
+        with pytest.raises(NotAccepted, match="no answer at"):
+            await client.propose("late", timeout=0.4)
+        assert len(made) < 150
+        with sharing(Machine(), socket_path):
+            assert await writes == [*range(100)]
+
+    made, make = [], sockets.new_socket
+    monkeypatch.setattr(sockets, "new_socket", lambda: made.append(1) or make())
+    run(socket_path, main)
+
+
+def test_new_socket_needs_one_round_trip_before_its_first_batch(socket_path):
+    async def main(client):
+        write = asyncio.create_task(client.propose(1))
+        await asyncio.sleep(0)
+        with listener.accept()[0] as link:
+            sent = bytearray(link.recv(999, socket.MSG_DONTWAIT))
+        assert wire.take(sent, None) == wire.CLOCK_REQUEST
+        assert not sent
+        write.cancel()
+        await outcomes([write])
+
+    with socket.create_server(str(socket_path), family=socket.AF_UNIX) as listener:
+        run(socket_path, main)
 
 
 def test_large_commands_are_paced_below_the_hosts_limit(socket_path):
@@ -223,6 +271,34 @@ def test_forked_child_leaves_the_calls_in_progress_to_its_parent(socket_path):
         assert worker.read_line() == "1"
         machine.may_return.set()
         assert worker.read_line() == "held held True"
+
+
+WORKER_THAT_KEEPS_ITS_LOOP = """
+import asyncio, os, sys, raftcore.aio
+client, loop = raftcore.aio.connect(sys.argv[1], timeout=120), asyncio.new_event_loop()
+loop.run_until_complete(client.propose(0))
+held = loop.create_task(client.propose("held"))
+loop.run_until_complete(asyncio.sleep(0))
+(inherited,) = client._thread.carrier._channels.values()
+if (child := os.fork()) == 0:
+    inherited._link.send = inherited._link.receive = lambda *_: os._exit(1)
+    loop.create_task(client.propose("of the child"))
+    loop.run_until_complete(asyncio.sleep(0.3))
+    os._exit(0)
+print(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]), flush=True)
+print(loop.run_until_complete(held), flush=True)
+"""
+
+
+def test_forked_child_that_keeps_the_event_loop_leaves_its_socket_alone(socket_path):
+    command = (sys.executable, "-c", WORKER_THAT_KEEPS_ITS_LOOP, socket_path)
+    with (
+        sharing(machine := Machine(), socket_path),
+        processes.Process(*command, folder=socket_path.parent) as worker,
+    ):
+        exit_code = worker.read_line()
+        machine.may_return.set()
+        assert (exit_code, worker.read_line()) == ("0", "held")
 
 
 def test_paused_owner_drops_an_expired_call_without_news_of_its_client(socket_path, monkeypatch):

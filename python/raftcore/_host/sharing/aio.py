@@ -3,7 +3,6 @@
 import asyncio
 import os
 import threading
-from collections import defaultdict
 from collections.abc import Awaitable
 from typing import Any, Self
 from uuid import UUID
@@ -12,13 +11,9 @@ from ..native import GroupStatus
 from ..typed.codec import Codec
 from . import wire
 from .calls import Call, Client
-from .channel import Channel
-from .links import Link
 from .local_calls import LocalCall, checked_index, index_call, read_call
+from .loop_carrier import LoopCarrier
 from .upgrade_call import UpgradeCall
-
-# The limit for calls of one kind that have their own sockets, and so file descriptors of the owner.
-MAX_SOCKETS = 32
 
 
 def connect(
@@ -101,65 +96,7 @@ class Connection:
     def _run(self, call: Call) -> Awaitable[Any]:
         # Futures and semaphores belong to one event loop, but the connection does not.
         loop = asyncio.get_running_loop()
-        carrier: _Carrier | None = getattr(self._thread, "carrier", None)
+        carrier: LoopCarrier | None = getattr(self._thread, "carrier", None)
         if carrier is None or carrier.loop is not loop:
-            carrier = self._thread.carrier = _Carrier(self._client, loop)
+            carrier = self._thread.carrier = LoopCarrier(self._client, loop)
         return call.run(carrier)
-
-
-class _Carrier:
-    """Carries the calls of one event loop. Each kind of call has its own channel and turns, so that
-    calls that wait for a quorum do not hold up a local read or a health check."""
-
-    def __init__(self, client: Client, loop: asyncio.AbstractEventLoop) -> None:
-        self.loop = loop
-        self._client = client
-        self._channels: dict[object, Channel] = {}
-        self._turns = defaultdict[object, asyncio.Semaphore](lambda: asyncio.Semaphore(MAX_SOCKETS))
-
-    async def attempt(self, call: Call) -> Any:
-        kind = call.name if isinstance(call, LocalCall) else call.name == "read"
-        # A large request would hold up the others, and could not be withdrawn while it is sent.
-        if (weight := call.weight()) > wire.HEAVY:
-            return await self._attempt_alone(call, kind)
-        channel = self._channels.get(kind)
-        if channel is None or not channel.is_open:
-            channel = self._channels[kind] = Channel(self._client, self.loop)
-        number, future = channel.add(call, weight)
-        try:
-            reply = await future
-        except BaseException:
-            channel.abandon(number)
-            raise
-        if isinstance(reply, Exception):
-            raise reply
-        return reply or await self._attempt_alone(call, kind)
-
-    async def _attempt_alone(self, call: Call, kind: object) -> Any:
-        if call.name == "wait_for_newer":
-            return await call.attempt_alone(self)
-        turns = self._turns[kind]
-        try:
-            async with asyncio.timeout(call.seconds_left(grace=False)):
-                await turns.acquire()
-        except TimeoutError:
-            raise call.without_turn() from None
-        try:
-            return await call.attempt_alone(self)
-        finally:
-            turns.release()
-
-    async def wait(self, seconds: float, link: Link | None, to_write: bool) -> None:
-        if link is None:
-            await asyncio.sleep(seconds)
-            return
-        watch = self.loop.add_writer if to_write else self.loop.add_reader
-        unwatch = self.loop.remove_writer if to_write else self.loop.remove_reader
-        is_over = asyncio.Event()
-        watch(link.socket.fileno(), is_over.set)
-        timer = self.loop.call_later(seconds, is_over.set)
-        try:
-            await is_over.wait()
-        finally:
-            timer.cancel()
-            unwatch(link.socket.fileno())

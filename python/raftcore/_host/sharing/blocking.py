@@ -11,7 +11,7 @@ from ..._errors import ForkedError, ReentryError
 from ..native import GroupStatus, _is_in_callback
 from ..typed.codec import Codec
 from . import sockets, wire
-from .calls import Call, Client
+from .calls import PAUSE_SECONDS, Call, Client
 from .links import Link
 from .local_calls import LocalCall, checked_index, index_call, read_call
 from .upgrade_call import UpgradeCall
@@ -116,8 +116,12 @@ class _Blocking:
         return call.attempt_alone(self)
 
     @types.coroutine
-    def wait(self, seconds: float, link: Link | None, to_write: bool) -> Generator[_Wait]:
+    def wait(self, seconds: float, link: Link, to_write: bool) -> Generator[_Wait]:
         yield seconds, link, to_write
+
+    @types.coroutine
+    def pause(self, seconds_left: float) -> Generator[_Wait]:
+        yield min(PAUSE_SECONDS, seconds_left), None, False
 
 
 _BLOCKING = _Blocking()

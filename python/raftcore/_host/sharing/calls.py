@@ -22,7 +22,7 @@ from ..._errors import (
 from ..native import _decode, _encode_call
 from ..typed.codec import Codec
 from . import sockets, wire
-from .links import Link, Links
+from .links import NO_OWNER, Link, Links
 
 DEFAULT_TIMEOUT_SECONDS = 10
 PAUSE_SECONDS = 0.02
@@ -36,8 +36,12 @@ class Carrier(Protocol):
         """Send the call once, and return the reply."""
         ...
 
-    def wait(self, seconds: float, link: Link | None, to_write: bool, /) -> Awaitable[None]:
+    def wait(self, seconds: float, link: Link, to_write: bool, /) -> Awaitable[None]:
         """Resume the call after `seconds`, or as soon as `link` is ready."""
+        ...
+
+    def pause(self, seconds_left: float, /) -> Awaitable[None]:
+        """Resume the call for another attempt, after `seconds_left` at the latest."""
         ...
 
 
@@ -62,7 +66,7 @@ class Call:
         self.deadline = time.monotonic() + _seconds(timeout, client.timeout)
         self.name = name
         self._client = client
-        self._key = _checked_key(name, key)
+        self.key = _checked_key(name, key)
         self._data = _encode_call(value, client.codec, wire.MAX_REQUEST_BYTES)
         #: The number of attempts that were sent completely, and that the owner has not refused.
         self.in_doubt = 0
@@ -74,7 +78,7 @@ class Call:
                 if self._client.links.is_closed:
                     raise ClosedError("this connection is closed: call `connect` again")
                 reply = await carrier.attempt(self)
-            except (ConnectionError, FileNotFoundError, BlockingIOError) as lost:
+            except NO_OWNER as lost:
                 error: Exception = self._without_owner(lost)
             except TimeoutError:
                 raise  # Our sockets never block, so this comes from a signal handler.
@@ -101,7 +105,8 @@ class Call:
             now = time.monotonic()
             if now >= self.deadline or (self.in_doubt and self.name in ("propose", "upgrade")):
                 raise self._true_error(error)
-            await carrier.wait(max(0, min(self.deadline, next_attempt) - now), None, False)
+            if now < next_attempt:
+                await carrier.pause(self.deadline - now)
 
     async def attempt_alone(self, carrier: Carrier) -> Any:
         """Make an attempt on a socket that no other call uses. Hanging up abandons it."""
@@ -127,10 +132,10 @@ class Call:
         return reply
 
     def request(self, now: float) -> tuple[Any, ...]:
-        return self.name, self._key, self._data, max(0.0, self.deadline - now)
+        return self.name, self.key, self._data, max(0.0, self.deadline - now)
 
     def weight(self) -> int:
-        return wire.weight(self.name, self._key, self._data)
+        return wire.weight(self.name, self.key, self._data)
 
     def seconds_left(self, *, grace: bool) -> float:
         return self.deadline + (GRACE_SECONDS if grace else 0) - time.monotonic()

@@ -29,8 +29,7 @@ class Channel:
     """
 
     def __init__(self, client: Client, loop: asyncio.AbstractEventLoop) -> None:
-        #: Whether the channel takes further calls.
-        self.is_open: bool = True
+        self._is_open = True
         self._client = client
         self._loop = loop
         self._link: Link = client.links.take()
@@ -51,6 +50,9 @@ class Channel:
         self._timer = loop.call_later(TICK_SECONDS, self._on_tick)
         loop.add_reader(self._link.socket.fileno(), self._on_readable)
 
+    def takes_calls(self) -> bool:
+        return self._is_open and not self._is_inherited()
+
     def add(self, call: Call, weight: int) -> tuple[int, Reply]:
         """Return the call's number and its future."""
         number, reply = next(self._numbers), self._loop.create_future()
@@ -64,7 +66,7 @@ class Channel:
 
     def abandon(self, number: int) -> None:
         """Forget a call, and tell the owner at once, which drops it unless it has begun."""
-        if self._link.process != os.getpid():
+        if self._is_inherited():
             return
         self._queued.pop(number, None)
         if sent := self._sent.pop(number, None):
@@ -73,7 +75,13 @@ class Channel:
             self._is_reusable = False  # Its reply may be on the way.
         self._flush()
 
+    def _is_inherited(self) -> bool:
+        """A forked child that goes on with the parent's event loop must leave its socket alone."""
+        return self._link.process != os.getpid()
+
     def _on_readable(self) -> None:
+        if self._is_inherited():
+            return
         try:
             if self._link.takes_batches:
                 while (self._sent or self._queued) and (replies := self._link.receive()):
@@ -119,9 +127,11 @@ class Channel:
     def _flush(self) -> None:
         """Send what the socket takes, and end the channel if no call is left."""
         self._is_flush_due = False
+        if self._is_inherited():
+            return
         if self._link.takes_batches is False or self._loop.is_closed():
             self._end(None)
-        elif self.is_open and self._link.is_greeted and (self._queued or self._sent):
+        elif self._is_open and (self._queued or self._sent):
             try:
                 self._write()
             except ConnectionError as error:
@@ -147,6 +157,7 @@ class Channel:
     def _next_frame(self) -> memoryview | None:
         now = time.monotonic()
         if not self._link.takes_batches:
+            # This does not wait for the greeting: a full owner leaves time for one round trip.
             if self._asked_clock_at is not None:
                 return None
             self._asked_clock_at = now
@@ -172,7 +183,7 @@ class Channel:
 
     def _stop_writing(self, error: OSError) -> None:
         """Fail the calls that cannot have arrived. A closing owner still answers the others."""
-        self.is_open = self._is_reusable = False
+        self._is_open = self._is_reusable = False
         self._loop.remove_writer(self._link.socket.fileno())
         self._take_back_rest()
         self._fail(self._queued, error)
@@ -193,7 +204,7 @@ class Channel:
     def _end(self, error: Exception | None) -> None:
         if self._has_ended:
             return
-        self._has_ended, self.is_open = True, False
+        self._has_ended, self._is_open = True, False
         self._timer.cancel()
         self._loop.remove_reader(self._link.socket.fileno())
         if self._rest:

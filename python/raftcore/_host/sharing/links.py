@@ -9,6 +9,9 @@ from typing import Any
 from ..._errors import DecodeError, UsageError
 from . import sockets, wire
 
+#: The errors of a socket whose owner is absent, has ended, or has a full backlog.
+NO_OWNER = (ConnectionError, FileNotFoundError, BlockingIOError)
+
 
 class Link:
     """A client's socket. It never blocks, and raises ConnectionError if the owner has gone."""
@@ -16,7 +19,7 @@ class Link:
     def __init__(self, path: str) -> None:
         self.socket: socket.socket = sockets.new_socket()
         self.process: int = os.getpid()
-        #: Nothing is sent before the greeting, so no command is in doubt in the listener's backlog.
+        #: No call is sent before the greeting, so no command is in doubt in the listener's backlog.
         self.is_greeted: bool = False
         #: Whether the owner takes batches on this socket, or None if it was not asked.
         self.takes_batches: bool | None = None
@@ -78,6 +81,14 @@ class Links:
     def take(self) -> Link:
         return self._take_idle() or Link(self._path)
 
+    def is_owner_absent(self) -> bool:
+        """Return whether a call would have to wait for an owner. If not, it finds a socket."""
+        try:
+            self.give_back(self.take())
+        except OSError as error:
+            return isinstance(error, NO_OWNER) and not self.is_closed
+        return False
+
     def give_back(self, link: Link) -> None:
         """Keep a socket on which no reply is due."""
         self._idle.append(link)
@@ -95,7 +106,7 @@ class Links:
                 link = self._idle.pop()
             except IndexError:
                 return None
-            if link.process == os.getpid() and not link.poll(0):
+            if link.process == os.getpid() and not (link.is_greeted and link.poll(0)):
                 return link
             # The socket is the parent's, or is readable because its owner has gone.
             link.close()

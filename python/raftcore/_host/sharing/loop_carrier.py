@@ -1,0 +1,107 @@
+"""Chooses the socket for each call of an event loop, and lets its calls wait for an owner."""
+
+import asyncio
+from collections import defaultdict
+from typing import Any
+
+from . import wire
+from .calls import PAUSE_SECONDS, Call, Client
+from .channel import Channel
+from .links import Link
+from .local_calls import LocalCall
+
+# The limit for calls of one kind that have their own sockets, and so file descriptors of the owner.
+MAX_SOCKETS = 32
+_SMALL_RESULT_BYTES = 16 << 10
+
+
+class LoopCarrier:
+    """Carries the calls of one event loop. Each kind of call has its own channel and turns, so that
+    calls that wait for a quorum do not hold up a local read or a health check."""
+
+    def __init__(self, client: Client, loop: asyncio.AbstractEventLoop) -> None:
+        self.loop = loop
+        self._client = client
+        self._channels: dict[object, Channel] = {}
+        self._turns = defaultdict[object, asyncio.Semaphore](lambda: asyncio.Semaphore(MAX_SOCKETS))
+        # The methods whose last read had a small result.
+        self._small_reads: set[object] = set()
+        # One timer looks for an owner, however many calls wait for one.
+        self._paused: set[asyncio.Event] = set()
+        self._is_looking = False
+
+    async def attempt(self, call: Call) -> Any:
+        is_read = call.name == "read"
+        kind = call.name if isinstance(call, LocalCall) else is_read
+        # A large request could not be withdrawn while it is sent. It would also hold up the others,
+        # as a large result would: a socket moves only one buffer in each round of a busy loop.
+        weight = call.weight()
+        is_small = weight <= wire.HEAVY and (not is_read or call.key in self._small_reads)
+        reply = await self._attempt_in_batch(call, kind, weight) if is_small else None
+        reply = reply or await self._attempt_alone(call, kind)
+        if is_read and reply[0] is None:
+            is_small = len(reply[1]) <= _SMALL_RESULT_BYTES
+            (self._small_reads.add if is_small else self._small_reads.discard)(call.key)
+        return reply
+
+    async def _attempt_in_batch(self, call: Call, kind: object, weight: int) -> Any:
+        """Return None if the owner takes no batches."""
+        channel = self._channels.get(kind)
+        if channel is None or not channel.takes_calls():
+            channel = self._channels[kind] = Channel(self._client, self.loop)
+        number, future = channel.add(call, weight)
+        try:
+            reply = await future
+        except BaseException:
+            channel.abandon(number)
+            raise
+        if isinstance(reply, Exception):
+            raise reply
+        return reply
+
+    async def _attempt_alone(self, call: Call, kind: object) -> Any:
+        if call.name == "wait_for_newer":
+            return await call.attempt_alone(self)
+        turns = self._turns[kind]
+        try:
+            async with asyncio.timeout(call.seconds_left(grace=False)):
+                await turns.acquire()
+        except TimeoutError:
+            raise call.without_turn() from None
+        try:
+            return await call.attempt_alone(self)
+        finally:
+            turns.release()
+
+    async def pause(self, seconds_left: float) -> None:
+        self._paused.add(is_over := asyncio.Event())
+        if not self._is_looking:
+            self._is_looking = True
+            self.loop.call_later(PAUSE_SECONDS, self._look_for_owner)
+        timer = self.loop.call_later(seconds_left, is_over.set)
+        try:
+            await is_over.wait()
+        finally:
+            timer.cancel()
+            self._paused.discard(is_over)
+
+    def _look_for_owner(self) -> None:
+        self._is_looking = False
+        if self._paused and self._client.links.is_owner_absent():
+            self._is_looking = True
+            self.loop.call_later(PAUSE_SECONDS, self._look_for_owner)
+            return
+        for is_over in self._paused:
+            is_over.set()
+
+    async def wait(self, seconds: float, link: Link, to_write: bool) -> None:
+        watch = self.loop.add_writer if to_write else self.loop.add_reader
+        unwatch = self.loop.remove_writer if to_write else self.loop.remove_reader
+        is_over = asyncio.Event()
+        watch(link.socket.fileno(), is_over.set)
+        timer = self.loop.call_later(seconds, is_over.set)
+        try:
+            await is_over.wait()
+        finally:
+            timer.cancel()
+            unwatch(link.socket.fileno())
