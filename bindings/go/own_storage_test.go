@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"weak"
 
 	upstream "go.etcd.io/raft/v3"
@@ -227,6 +228,26 @@ func TestProgramWithItsOwnStorageMayReuseAProposedBuffer(t *testing.T) {
 		m.settle()
 		wantTexts(t, "sent", m.sentTo(2), "a", "bb", "c", "d")
 		wantTexts(t, "applied", m.applied, "a", "bb", "c", "d")
+	})
+}
+
+func TestProgramWithItsOwnStorageMayReuseAMessageThatItsNodeHasHandled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &thrifty{MemoryStorage: upstream.NewMemoryStorage(), t: t}
+		must(t, s.ApplySnapshot(membership(1, 2, 3)))
+		n := RestartNode(testConfig(1, s))
+		defer n.Stop()
+		first, second := appended(1, 0, 0, "a"), appended(1, 1, 1, "b")
+		must(t, n.Step(t.Context(), first))
+		must(t, s.Append((<-n.Ready()).Entries))
+		n.Advance()
+		overwrite(first.Entries)
+		second.Commit = ref(uint64(1))
+		must(t, n.Step(t.Context(), second))
+		if applied := (<-n.Ready()).CommittedEntries; len(applied) != 1 ||
+			string(applied[0].Data) != "a" {
+			t.Errorf("applied %v", applied)
+		}
 	})
 }
 

@@ -25,7 +25,7 @@ const (
 func TestProgram(t *testing.T) {
 	programs := map[string]func(t *testing.T, path string){
 		"count": countForever, "fill": fillTheDisk, "fail": surviveAFailedWrite,
-		"slow": tickDuringAWrite, "recover": recoverFromAPanic,
+		"slow": tickDuringAWrite,
 	}
 	run := programs[os.Getenv(programVariable)]
 	if run == nil {

@@ -24,8 +24,6 @@ import (
 type callbacks struct {
 	storage raft.Storage
 	inside  callbackThread
-	// It stands in for the storage during an interruptible call.
-	interruptible interruptible
 	// C memory that holds the result of the last storage callback. It must stay valid until the
 	// next callback.
 	memory unsafe.Pointer
@@ -93,7 +91,7 @@ func callStorage(handle C.uint64_t, e *C.raftcore_error,
 	defer table.inside.enter()()
 	defer func() {
 		if p := recover(); p != nil {
-			status = describe(e, panicError(p))
+			status = describe(e, fmt.Errorf("the storage panicked: %v", p))
 		}
 	}()
 	table.failure.Store(nil)
@@ -105,8 +103,6 @@ func callStorage(handle C.uint64_t, e *C.raftcore_error,
 	return C.RAFTCORE_OK
 }
 
-func panicError(p any) error { return fmt.Errorf("the storage panicked: %v", p) }
-
 // describe writes an error's text to e and returns the status for the error.
 func describe(e *C.raftcore_error, err error) C.int32_t {
 	if e != nil {
@@ -115,8 +111,6 @@ func describe(e *C.raftcore_error, err error) C.int32_t {
 		C.raftcore_error_set_message(e, text)
 	}
 	switch {
-	case err == errInterrupted:
-		return C.RAFTCORE_ERR_TEMPORARILY_UNAVAILABLE
 	case errors.Is(err, raft.ErrCompacted):
 		return C.RAFTCORE_ERR_COMPACTED
 	case errors.Is(err, raft.ErrUnavailable):

@@ -44,10 +44,6 @@ func (n *Node) mayKeep() bool {
 	return n.entries.own != nil || n.entries.stable != nil && !n.async
 }
 
-// RetainMessages declares that no caller changes a message after Step, whatever the storage is.
-// Call it before the node is shared.
-func (n *Node) RetainMessages() { n.kept.copiesMessages = false }
-
 // buffer returns a scratch slice of count numbers. The slice is valid until the next call of
 // buffer.
 func (k *kept) buffer(count int) []uint64 {

@@ -279,8 +279,8 @@ func (n *Node) RecoverLostQuorum() error {
 	return n.call(func(node C.rc_node) C.int32_t { return C.rc_recover_lost_quorum(node) })
 }
 
-// Step takes a message from a peer. With a memory storage, or after RetainMessages, the caller must
-// not change the message's entries afterwards.
+// Step takes a message from a peer. With a memory storage, the caller must not change the message's
+// entries afterwards.
 func (n *Node) Step(m *pb.Message) error {
 	if err := n.enter(); err != nil {
 		return err

@@ -1,14 +1,12 @@
 package raft
 
-// A Node's calls run in the caller's goroutine. These tests check that a caller can still stop
-// waiting, cannot recover from the node's panic, and finds the node's leader current.
+// These tests check when a Node's calls wait, and that a caller can stop waiting.
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -102,52 +100,106 @@ func TestCancelledContextEndsACallThatWaitsForABusyNode(t *testing.T) {
 		s.gate = make(chan struct{})
 		defer close(s.gate)
 		n.Advance() // It returns although the node's goroutine hangs in the storage.
+		for range waitingMessages {
+			must(t, callsWithContext(n)["Step"](t.Context()))
+		}
 		for name, call := range callsWithContext(n) {
 			if !waits(t, call) {
-				t.Errorf("%s has overtaken Advance", name)
+				t.Errorf("%s has not waited for room in the queue", name)
 			}
 		}
 	})
 }
 
-func TestCancelledContextEndsACallThatWaitsForTheStorage(t *testing.T) {
-	for _, name := range []string{"Step", "StepEncoded", "Propose"} {
-		synctest.Test(t, func(t *testing.T) {
-			n, s := startInRole(t, StateLeader)
-			step := callsWithContext(n)["Step"]
-			s.gate = make(chan struct{})
-			if name == "Propose" { // A proposal reads the storage only if an append is overdue.
-				waits(t, step)
-				s.gate <- struct{}{}
-			}
-			if !waits(t, callsWithContext(n)[name]) {
-				t.Errorf("%s has not read the storage", name)
-			}
-			if !waits(t, n.ForgetLeader) {
-				t.Errorf("%s: the next call has not waited for the abandoned read", name)
-			}
-			close(s.gate)
-			must(t, step(t.Context()))
-			sent := handleAll(t, n, s.MemoryStorage)
-			if len(sent) != 1 || sent[0].GetType() != pb.MsgApp || len(sent[0].Entries) == 0 {
-				t.Errorf("%s: sent %v, want the skipped append", name, sent)
-			}
-		})
-	}
-}
-
-func TestStopWaitsForAReadThatItsCallerHasAbandoned(t *testing.T) {
+// As with etcd's raft, a program may call Step under its storage's lock, or with a timeout that is
+// shorter than a read.
+func TestStepDoesNotWaitForTheReadsThatItCauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, s := startInRole(t, StateLeader)
 		s.gate = make(chan struct{})
-		waits(t, callsWithContext(n)["Step"])
-		stopped := make(chan bool, 1)
-		go func() { n.Stop(); stopped <- true }()
-		if synctest.Wait(); len(stopped) > 0 {
-			t.Error("Stop has returned while the storage is being read")
+		if waits(t, callsWithContext(n)["Step"]) {
+			t.Error("Step has waited for the storage")
+		}
+		if !waits(t, callsWithContext(n)["Propose"]) {
+			t.Error("the message has caused no read")
 		}
 		close(s.gate)
-		<-stopped
+		sent := handleAll(t, n, s.MemoryStorage)
+		if len(sent) != 1 || sent[0].GetType() != pb.MsgApp || len(sent[0].Entries) == 0 {
+			t.Errorf("sent %v, want an append", sent)
+		}
+	})
+}
+
+// The node's goroutine chooses among its channels at random, so each order gets many chances.
+func TestNoCallOvertakesAQueuedMessage(t *testing.T) {
+	calls := map[string]func(n Node) (hasOvertaken bool){
+		"Status":  func(n Node) bool { return n.Status().Lead != None },
+		"Propose": func(n Node) bool { return n.Propose(context.Background(), nil) == nil },
+	}
+	for name, overtakes := range calls {
+		for range 20 {
+			synctest.Test(t, func(t *testing.T) {
+				n, s := startInRole(t, StateLeader)
+				s.gate = make(chan struct{})
+				must(t, callsWithContext(n)["Step"](t.Context()))
+				later := answer(pb.MsgAppResp, 2, 0)
+				later.Term = ref(uint64(9))
+				must(t, n.Step(t.Context(), later))
+				result := make(chan bool, 1)
+				go func() { result <- overtakes(n) }()
+				synctest.Wait()
+				close(s.gate)
+				synctest.Wait()
+				if n.Stop(); <-result {
+					t.Errorf("%s has found the old leader", name)
+				}
+			})
+		}
+	}
+}
+
+func TestStoppedNodeQueuesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := startInRole(t, StateLeader)
+		n.Stop()
+		for name, call := range callsWithContext(n) {
+			if err := call(t.Context()); err != ErrStopped {
+				t.Errorf("%s returned %v", name, err)
+			}
+		}
+	})
+}
+
+// refilling is a logger that keeps its node's queue from running empty.
+type refilling struct {
+	*DefaultLogger
+	refill func()
+}
+
+func (r *refilling) Infof(string, ...any) { r.refill() }
+
+func TestEndlessMessagesDoNotHoldBackAReady(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, log := NewMemoryStorage(), &refilling{DefaultLogger: discard, refill: func() {}}
+		must(t, s.ApplySnapshot(membership(1, 2, 3)))
+		c := testConfig(1, s)
+		c.Logger = log
+		n := RestartNode(c)
+		defer n.Stop()
+		synctest.Wait()
+		var term atomic.Uint64
+		log.refill = func() { // Each heartbeat has a new leader, which is logged.
+			if queue := n.(*node).messages; len(queue) == 0 && term.Load() < 3*maxPolled {
+				m := answer(pb.MsgHeartbeat, 2+term.Load()%2, 0)
+				m.Term = ref(term.Add(1))
+				queue <- queued{message: m}
+			}
+		}
+		log.refill()
+		if got := (<-n.Ready()).GetTerm(); got < maxPolled/2 || got > 2*maxPolled {
+			t.Errorf("the first Ready came in term %d", got)
+		}
 	})
 }
 
@@ -186,35 +238,17 @@ func TestProposalWaitsExactlyIfTheLastEventHasLeftNoLeader(t *testing.T) {
 	}
 }
 
-// panicking is a logger that panics within a call, as the replacement of etcd's raft makes it do.
-// It does so only once, so that the node's goroutine has no panic of its own.
-type panicking struct {
-	*DefaultLogger
-	once sync.Once
-}
-
-func (p *panicking) Infof(format string, _ ...any) {
-	if strings.HasPrefix(format, "raft.node:") {
-		p.once.Do(func() { panic("the member cannot continue") })
-	}
-}
-
-func recoverFromAPanic(t *testing.T, _ string) {
-	c := testConfig(1, NewMemoryStorage())
-	c.Logger = &panicking{DefaultLogger: discard}
-	n := RestartNode(c)
-	func() {
-		defer func() { _ = recover() }()
-		_ = n.Step(t.Context(), answer(pb.MsgHeartbeat, 2, 0))
-	}()
-	if n.Status().ID == 0 {
-		select {} // The panic is about to end the process.
-	}
-}
-
-func TestPanicInACallEndsTheProcessAlthoughTheCallerRecovers(t *testing.T) {
-	out, err := program("recover", "").CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "panic: the member cannot continue") {
-		t.Errorf("the program ended with %v: %s", err, out)
-	}
+// A sole voter is elected when its vote is durable, and no tick follows here.
+func TestProposalProceedsAfterAdvanceHasElectedTheNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewMemoryStorage()
+		must(t, s.ApplySnapshot(membership(1)))
+		n := RestartNode(testConfig(1, s))
+		defer n.Stop()
+		must(t, n.Campaign(t.Context()))
+		handleAll(t, n, s)
+		if waits(t, callsWithContext(n)["Propose"]) {
+			t.Error("the proposal waits, although the node leads")
+		}
+	})
 }
