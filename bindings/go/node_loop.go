@@ -73,7 +73,7 @@ func (l *loop) serve() error {
 				return fmt.Errorf("cannot build a Ready: %w", err)
 			}
 			l.readies = l.node.readies
-			if l.ready.SoftState != nil { // A storage thread or Advance may have elected this node.
+			if l.ready.SoftState != nil { // Advance may have changed the leader.
 				l.isCurrent = false
 				continue
 			}

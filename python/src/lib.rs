@@ -81,9 +81,9 @@ mod _raftcore {
     use crate::host::{
         _Host, _Mailbox, _Opening, _Simulation, _SnapshotInput, _SnapshotOutput, _before_exit,
         _check_digest_is_wanted, _decode, _encode, _encode_call, _encode_state, _is_in_callback,
-        _plain_text, _restore_backup, At, Group, GroupStatus, HostEvent, MemberStatus,
-        MetricValues, Recovered, Restored, Session, Tls, Verification, inspect_survivor,
-        recover_lost_quorum, recover_survivor,
+        _plain_text, _receive_into, _restore_backup, _send, At, Group, GroupStatus, HostEvent,
+        MemberStatus, MetricValues, Recovered, Restored, Session, Tls, Verification,
+        inspect_survivor, recover_lost_quorum, recover_survivor,
     };
 
     /// The version of the package.

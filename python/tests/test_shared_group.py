@@ -127,6 +127,15 @@ def test_read_copies_a_list_that_its_result_has_twice_as_in_the_owner(shared, cl
         assert first is not second
 
 
+def test_command_with_a_timeout_of_zero_is_proposed_as_in_the_owner(shared, client, monkeypatch):
+    monkeypatch.setattr(wire, "GRACE_SECONDS", 120)
+    client.propose("first")
+    try:
+        client.propose("at once", timeout=0)
+    except (raft.NotAccepted, raft.OutcomeUnknown) as error:  # The host's own timeout may pass.
+        assert "before the owner could propose" not in str(error)
+
+
 def test_request_id_is_common_to_owner_and_client(shared, client):
     id = uuid.UUID(int=7)
     command = [Pay(Decimal(1)), Pay(Decimal(1), frozenset(string.printable))] * 2

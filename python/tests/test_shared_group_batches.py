@@ -311,7 +311,7 @@ def test_paused_owner_drops_an_expired_call_without_news_of_its_client(socket_pa
         expired = asyncio.create_task(client.propose("expired", timeout=0.1))
         await asyncio.sleep(0.05)
         # The client is paused too, until the owner has worked again.
-        time.sleep(0.1)  # noqa: ASYNC251
+        time.sleep(0.1 + wire.GRACE_SECONDS)  # noqa: ASYNC251
         process.send_signal(signal.SIGCONT)
         assert process.ask("close") == "('first', 'kept')"
         assert await outcomes([kept, expired]) == [None, NotAccepted]

@@ -14,7 +14,7 @@ from conftest import processes
 from test_shared_group import Machine, count_calls, host_at, wait_for_calls
 
 import raftcore as raft
-from raftcore._host.sharing import peers, server, wire
+from raftcore._host.sharing import peers, server, sockets, wire
 
 PROPOSE = ("propose", None, b"command", 120.0)
 WAIT = ("wait_for_newer", None, b"", 120.0, 2**60)
@@ -114,6 +114,25 @@ def test_last_close_frees_the_thread_and_its_descriptors(socket_path):
                 client.propose(1, timeout=120)
             handles.append(handle)
         processes.wait_until("the release", lambda: count()[0] == 0 and count()[1] < before + 10)
+
+
+def test_owner_keeps_the_gil_while_it_sends_and_receives(owner, socket_path, monkeypatch):
+    """Beside a busy thread, each call of Python's own methods would hold up all sockets."""
+
+    class Accepted(socket.socket):
+        send = recv = recv_into = None
+
+    accept = sockets.accept
+
+    def without_methods(listener):
+        link = Accepted(fileno=accept(listener).detach())
+        link.setblocking(False)
+        return link
+
+    monkeypatch.setattr(sockets, "accept", without_methods)
+    with raft.connect(socket_path, timeout=30) as client:
+        assert client.propose(1) == 1
+        assert client.read("zeros", 1 << 20) == bytes(1 << 20)
 
 
 def test_slow_read_holds_up_no_other_socket(owner):

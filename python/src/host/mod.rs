@@ -18,6 +18,7 @@ mod plain;
 mod recover;
 mod shared;
 mod simulation;
+mod sockets;
 mod status;
 mod streams;
 mod thread;
@@ -49,6 +50,7 @@ pub(crate) use self::recover::{
     Recovered, inspect_survivor, recover_lost_quorum, recover_survivor,
 };
 pub(crate) use self::simulation::_Simulation;
+pub(crate) use self::sockets::{_receive_into, _send};
 pub(crate) use self::status::{GroupStatus, HostEvent, MemberStatus, MetricValues, Verification};
 pub(crate) use self::streams::{_SnapshotInput, _SnapshotOutput};
 pub(crate) use self::thread::_before_exit;

@@ -23,11 +23,10 @@ from ..native import _decode, _encode_call
 from ..typed.codec import Codec
 from . import sockets, wire
 from .links import NO_OWNER, Link, Links
+from .wire import GRACE_SECONDS
 
 DEFAULT_TIMEOUT_SECONDS = 10
 PAUSE_SECONDS = 0.02
-# The owner reports a timeout itself, and knows more about it. Its reply may take this much longer.
-GRACE_SECONDS = 1
 _COMMANDS = ("propose", "propose_once")
 
 

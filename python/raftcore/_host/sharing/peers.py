@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ..._errors import DecodeError
+from ..native import _receive_into, _send
 from . import sockets, wire
 from .requests import Job, Requests
 
@@ -62,7 +63,7 @@ class Peer:
         """Queue all calls that have arrived, without those that the client has since abandoned."""
         self._peers.changed.add(self)
         try:
-            count = self.socket.recv_into(buffer)
+            count = _receive_into(self.socket.fileno(), buffer)
         except BlockingIOError:
             return
         self.silent_checks = 0
@@ -117,7 +118,7 @@ class Peer:
         old that the group has forgotten a repetition of it."""
         if job.number is None:
             self._check_client()
-        if time.monotonic() >= job.deadline:
+        if time.monotonic() >= job.deadline + wire.GRACE_SECONDS:
             raise wire.not_accepted(
                 "the timeout had passed before the owner could propose the call: choose a longer "
                 "one, or check that the owner is not paused or too busy"
@@ -131,7 +132,7 @@ class Peer:
     def _check_client(self) -> None:
         """Raise if the client has hung up."""
         try:  # noqa: SIM105 - `suppress` is slow
-            self.socket.send(b"", sockets.NO_SIGNAL)
+            _send(self.socket.fileno(), b"", sockets.NO_SIGNAL)
         except BlockingIOError:
             pass
 
@@ -171,7 +172,7 @@ class Peer:
         while self._unsent or self._replies:
             self._unsent = self._unsent or wire.frame(self._next_message())
             try:
-                count = self.socket.send(self._unsent, sockets.NO_SIGNAL)
+                count = _send(self.socket.fileno(), self._unsent, sockets.NO_SIGNAL)
             except BlockingIOError:
                 return
             self.silent_checks = 0

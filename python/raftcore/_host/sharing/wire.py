@@ -42,6 +42,8 @@ CLOCK_REQUEST = ("clock", None, b"", 0.0, 0)
 # A socket has room for 1,024 waits, 256 small commands, or 32 heavy calls.
 WINDOW = 1024
 HEAVY = 32
+# The owner reports a timeout itself, and knows more about it. A client gives up this much later.
+GRACE_SECONDS = 1
 
 # The errors that keep their class, subclasses first. The encoder raises the last two.
 _ERRORS: dict[str, type[Exception]] = {
