@@ -220,6 +220,7 @@ TOPICS = {
             *(after_error((PAIR, (it, 1))) for it in (2**63, -(2**63) - 1, "\ud800", [])),
             after_error(("SELECT :a", {"a": 2**63})),
             after_error((PAIR, None)),
+            *(["", "-- none"] * 2 + after_error(it) for it in ("", "-- none")),
             after_error((PAIR, (1,))),
             after_error(lambda db: db.execute(PAIR, (1, Nested(db))).fetchall()),
             after_error(lambda db: db.executemany(INSERT, [(2**63, 1)]).rowcount),

@@ -30,6 +30,10 @@ RARE = {
         ("rejection", [COUNT] * 3),
         ("read", [COUNT]),
     ],
+    "an old error": [
+        ("command", ["", "", "-- none", "-- none", *programs.after_error(it)])
+        for it in ("", "-- none", (programs.PAIR, (2**63, 1)), (programs.PAIR, ("\ud800", 1)))
+    ],
     "no sequence of parameters": [("command", [(SELECT, None), (SELECT, 1), (SELECT, {1})])],
 }
 

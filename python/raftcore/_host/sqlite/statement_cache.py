@@ -32,9 +32,8 @@ _prepare = sqlite3.Connection.__call__
 def is_cacheable(sql: object, parameters: Any) -> bool:
     """Whether the program's statement may use the cache with these parameters.
 
-    They must be small, and binding them must neither fail nor run the program's code. `sqlite3`
-    reports a failure to bind as SQLite's last error, which only preparing clears. And an adapter
-    could execute the same statement while that is half bound.
+    They must be small, and of built-in types: an object's adapter could execute the same statement
+    while that is half bound.
     """
     kind = type(parameters)
     if kind is dict:
@@ -46,24 +45,11 @@ def is_cacheable(sql: object, parameters: Any) -> bool:
     room = _MAX_PARAMETERS_LENGTH - _LENGTH_OF_PARAMETER * len(parameters)
     for value in parameters:
         kind = type(value)
-        if kind is int:
-            if not -(2**63) <= value < 2**63:
-                return False
-        elif kind is str or kind is bytes:
+        if kind is str or kind is bytes:
             room -= len(value)
-            if room < 0 or not (kind is bytes or value.isascii() or _is_unicode(value)):
-                return False
-        elif value is not None and kind is not float and kind is not bool:
+        elif kind is not int and value is not None and kind is not float and kind is not bool:
             return False
     return room >= 0
-
-
-def _is_unicode(text: str) -> bool:
-    try:
-        text.encode()
-    except UnicodeEncodeError:
-        return False
-    return True
 
 
 def _invalidating(method: Callable[..., Any]) -> Callable[..., Any]:
@@ -125,6 +111,8 @@ class CachingConnection(sqlite3.Connection):
             statement = self._prepare_and_keep(sql, cache)
         elif cache is self._statements:
             self._statements.move_to_end(sql)
+            # `sqlite3` reports some failures as SQLite's last error, which only preparing clears.
+            _prepare(self, "")
         if is_spoiled or self._unusual_count != unusual:
             self._clear()
         self._prepared_count += 1
