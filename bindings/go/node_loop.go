@@ -207,9 +207,6 @@ func (l *loop) wait() error {
 	case call := <-l.calls:
 		call(l)
 	case <-l.ticks:
-		for range len(l.messages) { // They may be older than the tick.
-			l.take(<-l.messages)
-		}
 		l.isCurrent = false
 		l.warn(l.raw.tick())
 	case l.readies <- l.ready.Ready:
@@ -235,13 +232,9 @@ func (l *loop) onReceived() {
 	}
 }
 
-func (l *loop) take(m queued) {
-	if m.reached != nil {
-		close(m.reached)
-		return
-	}
-	err := l.raw.take(m.message)
-	l.isCurrent = l.isCurrent && err == nil && l.isRoutine(m.message)
+func (l *loop) take(m *pb.Message) {
+	err := l.raw.take(m)
+	l.isCurrent = l.isCurrent && err == nil && l.isRoutine(m)
 	l.warn(err)
 }
 

@@ -6,7 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -100,12 +100,9 @@ func TestCancelledContextEndsACallThatWaitsForABusyNode(t *testing.T) {
 		s.gate = make(chan struct{})
 		defer close(s.gate)
 		n.Advance() // It returns although the node's goroutine hangs in the storage.
-		for range waitingMessages {
-			must(t, callsWithContext(n)["Step"](t.Context()))
-		}
 		for name, call := range callsWithContext(n) {
 			if !waits(t, call) {
-				t.Errorf("%s has not waited for room in the queue", name)
+				t.Errorf("%s has overtaken Advance", name)
 			}
 		}
 	})
@@ -120,7 +117,7 @@ func TestStepDoesNotWaitForTheReadsThatItCauses(t *testing.T) {
 		if waits(t, callsWithContext(n)["Step"]) {
 			t.Error("Step has waited for the storage")
 		}
-		if !waits(t, callsWithContext(n)["Propose"]) {
+		if !waits(t, n.ForgetLeader) {
 			t.Error("the message has caused no read")
 		}
 		close(s.gate)
@@ -131,73 +128,33 @@ func TestStepDoesNotWaitForTheReadsThatItCauses(t *testing.T) {
 	})
 }
 
-// The node's goroutine chooses among its channels at random, so each order gets many chances.
-func TestNoCallOvertakesAQueuedMessage(t *testing.T) {
-	calls := map[string]func(n Node) (hasOvertaken bool){
-		"Status":  func(n Node) bool { return n.Status().Lead != None },
-		"Propose": func(n Node) bool { return n.Propose(context.Background(), nil) == nil },
-	}
-	for name, overtakes := range calls {
-		for range 20 {
-			synctest.Test(t, func(t *testing.T) {
-				n, s := startInRole(t, StateLeader)
-				s.gate = make(chan struct{})
-				must(t, callsWithContext(n)["Step"](t.Context()))
-				later := answer(pb.MsgAppResp, 2, 0)
-				later.Term = ref(uint64(9))
-				must(t, n.Step(t.Context(), later))
-				result := make(chan bool, 1)
-				go func() { result <- overtakes(n) }()
-				synctest.Wait()
-				close(s.gate)
-				synctest.Wait()
-				if n.Stop(); <-result {
-					t.Errorf("%s has found the old leader", name)
-				}
-			})
-		}
-	}
-}
-
-func TestStoppedNodeQueuesNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n, _ := startInRole(t, StateLeader)
-		n.Stop()
-		for name, call := range callsWithContext(n) {
-			if err := call(t.Context()); err != ErrStopped {
-				t.Errorf("%s returned %v", name, err)
-			}
-		}
-	})
-}
-
-// refilling is a logger that keeps its node's queue from running empty.
-type refilling struct {
+// electing is a logger that has another message waiting whenever its node logs a new leader.
+type electing struct {
 	*DefaultLogger
-	refill func()
+	node Node
+	term uint64
 }
 
-func (r *refilling) Infof(string, ...any) { r.refill() }
+func (e *electing) Infof(format string, _ ...any) {
+	if strings.HasPrefix(format, "raft.node:") && e.term < 3*maxPolled {
+		e.term++
+		m := answer(pb.MsgHeartbeat, 2+e.term%2, 0)
+		m.Term = ref(e.term)
+		go e.node.Step(context.Background(), m)
+		synctest.Wait()
+	}
+}
 
 func TestEndlessMessagesDoNotHoldBackAReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, log := NewMemoryStorage(), &refilling{DefaultLogger: discard, refill: func() {}}
+		s, log := NewMemoryStorage(), &electing{DefaultLogger: discard, term: 1}
 		must(t, s.ApplySnapshot(membership(1, 2, 3)))
 		c := testConfig(1, s)
 		c.Logger = log
-		n := RestartNode(c)
-		defer n.Stop()
-		synctest.Wait()
-		var term atomic.Uint64
-		log.refill = func() { // Each heartbeat has a new leader, which is logged.
-			if queue := n.(*node).messages; len(queue) == 0 && term.Load() < 3*maxPolled {
-				m := answer(pb.MsgHeartbeat, 2+term.Load()%2, 0)
-				m.Term = ref(term.Add(1))
-				queue <- queued{message: m}
-			}
-		}
-		log.refill()
-		if got := (<-n.Ready()).GetTerm(); got < maxPolled/2 || got > 2*maxPolled {
+		log.node = RestartNode(c)
+		defer log.node.Stop()
+		must(t, log.node.Step(t.Context(), answer(pb.MsgHeartbeat, 3, 0)))
+		if got := (<-log.node.Ready()).GetTerm(); got < maxPolled/2 || got > 2*maxPolled {
 			t.Errorf("the first Ready came in term %d", got)
 		}
 	})
