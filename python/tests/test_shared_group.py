@@ -1,7 +1,6 @@
 """`share` and `connect` with a real host: values, errors, the socket, forks and bad clients."""
 
 import asyncio
-import errno
 import os
 import random
 import select
@@ -22,7 +21,7 @@ from conftest import Gated, free_addresses, processes
 
 import raftcore as raft
 from raftcore import aio
-from raftcore._host.sharing import calls, owner, server, sockets, wire
+from raftcore._host.sharing import calls, owner, server, wire
 from raftcore.codecs import MsgspecCodec
 from raftcore.sqlite import Database
 
@@ -374,20 +373,6 @@ def test_idle_clients_make_room_and_busy_ones_take_turns(shared, client, socket_
         assert list(pool.map(client.propose, range(100))) == list(range(100))
         assert [link.recv(99) for link in links] == [b""] * 4
     assert sorted(client.read("since")) == list(range(100))
-
-
-def test_idle_clients_make_room_if_descriptors_run_out(shared, client, socket_path, monkeypatch):
-    def accept(listener):
-        if not select.select([idle], [], [], 0)[0]:
-            raise OSError(errno.EMFILE, "Too many open files")
-        return plain_accept(listener)
-
-    plain_accept = sockets.accept
-    with socket.socket(socket.AF_UNIX) as idle:
-        idle.connect(str(socket_path))
-        assert idle.recv(999) == wire.frame(wire.GREETING)
-        monkeypatch.setattr(sockets, "accept", accept)
-        assert client.propose(1, timeout=30) == 1
 
 
 def test_parser_waits_for_a_whole_frame_and_refuses_garbage():

@@ -5,6 +5,7 @@ import os
 import random
 import signal
 import socket
+import subprocess
 import sys
 import threading
 import time
@@ -29,7 +30,7 @@ from test_shared_group import (
 
 import raftcore as raft
 from raftcore import NotAccepted, OutcomeUnknown, aio
-from raftcore._host.sharing import calls, links, owner, sockets, wire
+from raftcore._host.sharing import calls, channel, links, owner, sockets, wire
 from raftcore.codecs import MsgspecCodec
 
 
@@ -107,23 +108,37 @@ def test_typed_result_of_a_read_is_sent_in_the_short_form(socket_path):
         assert run(socket_path, lambda it: it.read("since"), CODEC) == [pay]
 
 
-def test_reads_share_a_socket_only_after_a_small_result_of_their_method(socket_path, monkeypatch):
+def test_large_result_needs_no_round_of_the_loop_for_each_buffer(socket_path, monkeypatch):
     class Zeros(Machine):
         def zeros(self, count):
             return bytes(count)
 
-    async def main(client):
-        was_alone = []
-        for count in (1, 1, 1 << 20, 1 << 20, 1, 1):
-            alone.clear()
-            assert await client.read("zeros", count) == bytes(count)
-            was_alone.append(bool(alone))
-        assert was_alone == [True, False, False, True, True, False]
+    def on_readable(self):
+        plain(self)
+        half_frames.append(self._link.has_half_frame())
 
-    alone, attempt = [], calls.Call.attempt_alone
-    monkeypatch.setattr(calls.Call, "attempt_alone", lambda *it: alone.append(1) or attempt(*it))
+    half_frames, plain = [], channel.Channel._on_readable
+    monkeypatch.setattr(channel.Channel, "_on_readable", on_readable)
+    monkeypatch.setattr(channel, "_NEXT_BUFFER_MS", 120_000)
     with sharing(Zeros(), socket_path):
+        assert run(socket_path, lambda it: it.read("zeros", 20 << 20)) == bytes(20 << 20)
+    assert not any(half_frames)
+
+
+def test_command_that_is_sent_late_gets_no_further_time(socket_path, monkeypatch):
+    monkeypatch.setattr(calls, "GRACE_SECONDS", 120)
+
+    async def main(client):
+        await client.propose("first")
+        kept = asyncio.create_task(client.propose("kept"))
+        late = asyncio.create_task(client.propose("late", timeout=0.01))
+        await asyncio.sleep(0)  # Only the first is sent at once.
+        time.sleep(0.01 + wire.GRACE_SECONDS)  # noqa: ASYNC251
+        assert await outcomes([kept, late]) == ["kept", NotAccepted]
+
+    with sharing(machine := Machine(), socket_path):
         run(socket_path, main)
+    assert machine.jobs == ["first", "kept"]
 
 
 def test_calls_that_wait_for_an_owner_look_for_it_together(socket_path, monkeypatch):
@@ -301,6 +316,26 @@ def test_forked_child_that_keeps_the_event_loop_leaves_its_socket_alone(socket_p
         assert (exit_code, worker.read_line()) == ("0", "held")
 
 
+DAEMON = """
+import asyncio, os, sys, raftcore.aio
+client, loop = raftcore.aio.connect(sys.argv[1], timeout=120), asyncio.new_event_loop()
+loop.run_until_complete(client.propose(0))
+write = loop.create_task(client.propose(1))
+loop.call_soon(loop.stop)
+loop.run_forever()
+if os.fork():
+    os._exit(0)
+loop.run_until_complete(asyncio.wait([write], timeout=60))
+print(write.done() and type(write.exception()).__name__, flush=True)
+"""
+
+
+def test_forked_child_ends_the_calls_of_a_parent_that_has_exited(socket_path):
+    command = (sys.executable, "-c", DAEMON, socket_path)
+    with sharing(Machine(), socket_path):
+        assert subprocess.check_output(command, text=True, timeout=120) == "OutcomeUnknown\n"
+
+
 def test_paused_owner_drops_an_expired_call_without_news_of_its_client(socket_path, monkeypatch):
     monkeypatch.setattr(calls, "GRACE_SECONDS", 120)
 
@@ -394,11 +429,11 @@ def test_blocked_event_loop_finds_the_replies_that_came_in_time(socket_path, mon
         await client.propose("first")
         write = asyncio.create_task(client.propose(1))
         await asyncio.sleep(0)
-        (channel,) = client._thread.carrier._channels.values()
-        assert channel._link.poll(120_000)
+        (only,) = client._thread.carrier._channels.values()
+        assert only._link.poll(120_000)
         monkeypatch.setattr(calls, "GRACE_SECONDS", -999)
-        channel._timer.cancel()
-        channel._on_tick()
+        only._timer.cancel()
+        only._on_tick()
         assert await write == 1
 
     with sharing(Machine(), socket_path):

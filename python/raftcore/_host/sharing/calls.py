@@ -65,7 +65,7 @@ class Call:
         self.deadline = time.monotonic() + _seconds(timeout, client.timeout)
         self.name = name
         self._client = client
-        self.key = _checked_key(name, key)
+        self._key = _checked_key(name, key)
         self._data = _encode_call(value, client.codec, wire.MAX_REQUEST_BYTES)
         #: The number of attempts that were sent completely, and that the owner has not refused.
         self.in_doubt = 0
@@ -131,10 +131,10 @@ class Call:
         return reply
 
     def request(self, now: float) -> tuple[Any, ...]:
-        return self.name, self.key, self._data, max(0.0, self.deadline - now)
+        return self.name, self._key, self._data, max(0.0, self.deadline - now)
 
     def weight(self) -> int:
-        return wire.weight(self.name, self.key, self._data)
+        return wire.weight(self.name, self._key, self._data)
 
     def seconds_left(self, *, grace: bool) -> float:
         return self.deadline + (GRACE_SECONDS if grace else 0) - time.monotonic()

@@ -15,6 +15,7 @@ from .links import Link
 
 # One timer serves all calls, because a timer for each would cost as much as the call.
 TICK_SECONDS = 0.1
+_NEXT_BUFFER_MS = 1
 
 type Reply = asyncio.Future[Any]
 # A call, its future and its weight.
@@ -81,10 +82,13 @@ class Channel:
 
     def _on_readable(self) -> None:
         if self._is_inherited():
+            # Both loops share their selector, so the socket stays in it while the parent lives.
+            if os.getppid() != self._link.process:
+                self._end(ConnectionError("the call belongs to a parent process that has ended"))
             return
         try:
             if self._link.takes_batches:
-                while (self._sent or self._queued) and (replies := self._link.receive()):
+                while (self._sent or self._queued) and (replies := self._receive()):
                     self._deliver(replies)
             elif self._link.is_greeted or self._link.receive_greeting():
                 self._compare_clocks()
@@ -95,6 +99,14 @@ class Channel:
             raise
         else:
             self._flush()
+
+    def _receive(self) -> Any:
+        """Follow a large frame while the owner keeps sending. With one buffer of the socket for
+        each round of a busy loop, the calls behind that frame would time out."""
+        while (message := self._link.receive()) is None:
+            if not (self._link.has_half_frame() and self._link.poll(_NEXT_BUFFER_MS)):
+                break
+        return message
 
     def _deliver(self, replies: tuple[Any, ...]) -> None:
         for number, outcome in replies:
@@ -174,7 +186,9 @@ class Channel:
                 self._sent[number] = queued
                 self._weight += weight
                 call.in_doubt += 1
-                requests[number] = call.request(now)
+                # A late call has a negative timeout, which tells when its caller gives up.
+                name, key, data, timeout, *index = call.request(now)
+                requests[number] = name, key, data, min(timeout, call.deadline - now), *index
         if not requests and not self._abandoned:
             return None
         batch = now, requests, self._abandoned

@@ -54,6 +54,9 @@ class Link:
             self._received += data
         return message
 
+    def has_half_frame(self) -> bool:
+        return bool(self._received)
+
     def receive_greeting(self) -> bool:
         """Return whether the greeting has arrived."""
         with suppress(DecodeError):

@@ -12,7 +12,6 @@ from .local_calls import LocalCall
 
 # The limit for calls of one kind that have their own sockets, and so file descriptors of the owner.
 MAX_SOCKETS = 32
-_SMALL_RESULT_BYTES = 16 << 10
 
 
 class LoopCarrier:
@@ -24,28 +23,15 @@ class LoopCarrier:
         self._client = client
         self._channels: dict[object, Channel] = {}
         self._turns = defaultdict[object, asyncio.Semaphore](lambda: asyncio.Semaphore(MAX_SOCKETS))
-        # The methods whose last read had a small result.
-        self._small_reads: set[object] = set()
         # One timer looks for an owner, however many calls wait for one.
         self._paused: set[asyncio.Event] = set()
         self._is_looking = False
 
     async def attempt(self, call: Call) -> Any:
-        is_read = call.name == "read"
-        kind = call.name if isinstance(call, LocalCall) else is_read
-        # A large request could not be withdrawn while it is sent. It would also hold up the others,
-        # as a large result would: a socket moves only one buffer in each round of a busy loop.
-        weight = call.weight()
-        is_small = weight <= wire.HEAVY and (not is_read or call.key in self._small_reads)
-        reply = await self._attempt_in_batch(call, kind, weight) if is_small else None
-        reply = reply or await self._attempt_alone(call, kind)
-        if is_read and reply[0] is None:
-            is_small = len(reply[1]) <= _SMALL_RESULT_BYTES
-            (self._small_reads.add if is_small else self._small_reads.discard)(call.key)
-        return reply
-
-    async def _attempt_in_batch(self, call: Call, kind: object, weight: int) -> Any:
-        """Return None if the owner takes no batches."""
+        kind = call.name if isinstance(call, LocalCall) else call.name == "read"
+        # A large request would hold up the others, and could not be withdrawn while it is sent.
+        if (weight := call.weight()) > wire.HEAVY:
+            return await self._attempt_alone(call, kind)
         channel = self._channels.get(kind)
         if channel is None or not channel.takes_calls():
             channel = self._channels[kind] = Channel(self._client, self.loop)
@@ -57,7 +43,7 @@ class LoopCarrier:
             raise
         if isinstance(reply, Exception):
             raise reply
-        return reply
+        return reply or await self._attempt_alone(call, kind)
 
     async def _attempt_alone(self, call: Call, kind: object) -> Any:
         if call.name == "wait_for_newer":

@@ -151,7 +151,6 @@ class Server:
             pass
         except OSError as error:
             log_warning(f"{site.path} cannot take a connection, and tries again: {error}")
-            self._make_room()  # The cause is usually a lack of file descriptors.
             self._pause(site, 1)
         else:
             site.links += 1
