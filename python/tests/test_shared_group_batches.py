@@ -113,13 +113,13 @@ def test_large_result_needs_no_round_of_the_loop_for_each_buffer(socket_path, mo
         def zeros(self, count):
             return bytes(count)
 
-    def on_readable(self):
-        plain(self)
-        half_frames.append(self._link.has_half_frame())
+    def on_readable(self, may_wait=True):
+        plain(self, may_wait=may_wait)
+        half_frames.append(may_wait and self._link.has_half_frame())
 
     half_frames, plain = [], channel.Channel._on_readable
     monkeypatch.setattr(channel.Channel, "_on_readable", on_readable)
-    monkeypatch.setattr(channel, "_NEXT_BUFFER_MS", 120_000)
+    monkeypatch.setattr(channel, "_FOLLOW_SECONDS", 120)
     with sharing(Zeros(), socket_path):
         assert run(socket_path, lambda it: it.read("zeros", 20 << 20)) == bytes(20 << 20)
     assert not any(half_frames)

@@ -15,7 +15,8 @@ from .links import Link
 
 # One timer serves all calls, because a timer for each would cost as much as the call.
 TICK_SECONDS = 0.1
-_NEXT_BUFFER_MS = 1
+# How long a round of the loop may wait for the rest of large frames.
+_FOLLOW_SECONDS = 0.05
 
 type Reply = asyncio.Future[Any]
 # A call, its future and its weight.
@@ -80,15 +81,16 @@ class Channel:
         """A forked child that goes on with the parent's event loop must leave its socket alone."""
         return self._link.process != os.getpid()
 
-    def _on_readable(self) -> None:
+    def _on_readable(self, *, may_wait: bool = True) -> None:
         if self._is_inherited():
             # Both loops share their selector, so the socket stays in it while the parent lives.
             if os.getppid() != self._link.process:
                 self._end(ConnectionError("the call belongs to a parent process that has ended"))
             return
+        until = time.monotonic() + (_FOLLOW_SECONDS if may_wait else 0)
         try:
             if self._link.takes_batches:
-                while (self._sent or self._queued) and (replies := self._receive()):
+                while (self._sent or self._queued) and (replies := self._receive(until)):
                     self._deliver(replies)
             elif self._link.is_greeted or self._link.receive_greeting():
                 self._compare_clocks()
@@ -100,12 +102,13 @@ class Channel:
         else:
             self._flush()
 
-    def _receive(self) -> Any:
-        """Follow a large frame while the owner keeps sending. With one buffer of the socket for
-        each round of a busy loop, the calls behind that frame would time out."""
-        while (message := self._link.receive()) is None:
-            if not (self._link.has_half_frame() and self._link.poll(_NEXT_BUFFER_MS)):
+    def _receive(self, until: float) -> Any:
+        """Follow a large frame until this time. With one buffer of the socket for each round of a
+        busy loop, the calls behind that frame would time out."""
+        while (message := self._link.receive()) is None and self._link.has_half_frame():
+            if (left := until - time.monotonic()) <= 0:
                 break
+            self._link.poll(left * 1000)
         return message
 
     def _deliver(self, replies: tuple[Any, ...]) -> None:
@@ -123,7 +126,8 @@ class Channel:
 
     def _on_tick(self) -> None:
         self._timer = self._loop.call_later(TICK_SECONDS, self._on_tick)
-        self._on_readable()  # The loop may have been blocked while the replies arrived.
+        # The loop may have been blocked while the replies arrived.
+        self._on_readable(may_wait=False)
         # A call that waits for its turn has no reply to wait for.
         grace = not self._sent
         late = [
