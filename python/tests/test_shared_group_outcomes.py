@@ -72,7 +72,7 @@ def owners(socket_path, monkeypatch, request):
             link.sendall(wire.frame((*reply, *call[4:]) if number is None else ((number, reply),)))
 
     def accept(listener, step):
-        with listener.accept()[0] as link, suppress(BrokenPipeError):
+        with listener.accept()[0] as link, suppress(BrokenPipeError, ConnectionResetError):
             return play(link, step)
 
     @contextmanager

@@ -3,8 +3,6 @@
 //! Python's own calls release it. Beside a busy thread, the one thread that serves a shared group
 //! would then wait 5 ms after each of them, for one socket after the other.
 
-use std::io;
-
 use pyo3::buffer::PyBuffer;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
@@ -32,7 +30,9 @@ pub(crate) fn _receive_into(socket: i32, buffer: PyBuffer<u8>) -> PyResult<usize
 #[cfg(unix)]
 #[allow(unsafe_code, reason = "the socket belongs to Python, and the buffers too")]
 mod system {
-    use super::{PyBuffer, io};
+    use std::io;
+
+    use pyo3::buffer::PyBuffer;
 
     pub(super) fn send(socket: i32, data: &PyBuffer<u8>, flags: i32) -> io::Result<usize> {
         // SAFETY: the caller has checked that the buffer is contiguous, and `data` keeps it alive.
@@ -52,7 +52,9 @@ mod system {
 /// Only Unix can share a group.
 #[cfg(not(unix))]
 mod system {
-    use super::{PyBuffer, io};
+    use std::io;
+
+    use pyo3::buffer::PyBuffer;
 
     pub(super) fn send(_: i32, _: &PyBuffer<u8>, _: i32) -> io::Result<usize> {
         Err(io::ErrorKind::Unsupported.into())
