@@ -35,7 +35,7 @@ def is_cacheable(sql: object, parameters: Any) -> bool:
     They must be small, and of built-in types: an object's adapter could execute the same statement
     while that is half bound.
     """
-    kind = type(parameters)
+    kind = type(parameters)  # pyright: ignore[reportUnknownVariableType]
     if kind is dict:
         parameters = parameters.values()
     elif kind is not tuple and kind is not list:
@@ -44,7 +44,7 @@ def is_cacheable(sql: object, parameters: Any) -> bool:
         return False
     room = _MAX_PARAMETERS_LENGTH - _LENGTH_OF_PARAMETER * len(parameters)
     for value in parameters:
-        kind = type(value)
+        kind = type(value)  # pyright: ignore[reportUnknownVariableType]
         if kind is str or kind is bytes:
             room -= len(value)
         elif kind is not int and value is not None and kind is not float and kind is not bool:
@@ -95,7 +95,7 @@ class CachingConnection(sqlite3.Connection):
         self._is_writable = False
         self._authorizer: Any = None
         # While there is one, nothing is cached, and statements expire as after an unusual action.
-        self._obstacles = set() if _sets_query_only_in_prepare() else {"this SQLite"}
+        self._obstacles: set[str] = set() if _sets_query_only_in_prepare() else {"this SQLite"}
 
     def __call__(self, sql: str, /) -> Any:
         """Return a prepared statement. `sqlite3` calls this for each `execute`, and prepares

@@ -221,7 +221,7 @@ def _stored_parts(value: Any, has_other_attributes: bool) -> Iterable[Any]:
     if has_other_attributes and fields is not None:
         others = other_attributes(value, fields)
         return chain(children, filter(_has_parts, others.values())) if others else children
-    if hasattr(kind, "__attrs_attrs__"):
+    if hasattr(value.__class__, "__attrs_attrs__"):
         # msgspec stores the objects of the library attrs too.
         return chain(children, other_attributes(value, {}).values())
     return children
