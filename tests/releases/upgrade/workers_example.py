@@ -17,7 +17,8 @@ def main() -> None:
     test = Path(sys.argv[1])
     sys.path.insert(0, str(test.parent))
     module = importlib.import_module(test.stem)
-    vars(sys.modules["guestbook_servers"])["BIN"] = Path(sys.executable).parent
+    for user in (module, sys.modules["guestbook_servers"]):
+        vars(user)["BIN"] = Path(sys.executable).parent
     # Stop the servers also after SIGTERM, which does not reach their process groups.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     unittest.main(module, argv=sys.argv[:1])
