@@ -333,7 +333,8 @@ print(write.done() and type(write.exception()).__name__, flush=True)
 def test_forked_child_ends_the_calls_of_a_parent_that_has_exited(socket_path):
     command = (sys.executable, "-c", DAEMON, socket_path)
     with sharing(Machine(), socket_path):
-        assert subprocess.check_output(command, text=True, timeout=120) == "OutcomeUnknown\n"
+        output = subprocess.check_output(command, cwd=socket_path.parent, text=True, timeout=120)
+    assert output == "OutcomeUnknown\n"
 
 
 def test_paused_owner_drops_an_expired_call_without_news_of_its_client(socket_path, monkeypatch):

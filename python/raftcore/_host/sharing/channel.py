@@ -15,7 +15,7 @@ from .links import Link
 
 # One timer serves all calls, because a timer for each would cost as much as the call.
 TICK_SECONDS = 0.1
-# How long a round of the loop may wait for the rest of large frames.
+# How long a round of the loop may wait for the rest of large frames, on each socket.
 _FOLLOW_SECONDS = 0.05
 
 type Reply = asyncio.Future[Any]
