@@ -31,8 +31,6 @@ type kept struct {
 	// Whether the node has stepped a message as bytes. Payloads that arrive that way are copied to
 	// C, and the mirror leaves them out: a second copy would cost memory and garbage collection.
 	stepsEncoded bool
-	// Whether the caller of Step may reuse a message when the call returns.
-	copiesMessages bool
 	// A buffer for the terms and lengths of entries.
 	words []uint64
 }

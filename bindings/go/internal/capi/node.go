@@ -94,7 +94,6 @@ func NewNode(config Config, storage *Storage, logger LogFunc, level int32) (*Nod
 	node := &Node{ref: ref, box: box, inside: storage.inside, async: config.AsyncWrites,
 		durable: storage.durable, callbacks: storage.callbacks}
 	node.entries.stable, node.entries.own = storage.kept, storage.callbacks
-	node.kept.copiesMessages = storage.callbacks != nil
 	if node.inside == nil {
 		node.inside = new(callbackThread)
 	}
@@ -294,7 +293,7 @@ func (n *Node) step(m *pb.Message) (err error) {
 		return n.stepPlain(m)
 	}
 	if heads := n.headsOf(m); heads != nil {
-		return n.stepKept(m, heads, n.kept.copiesMessages)
+		return n.stepKept(m, heads, n.entries.own != nil)
 	}
 	if n.scratch, err = AppendMessage(n.scratch[:0], m, uint64(n.box.id)); err != nil {
 		return err
@@ -357,7 +356,7 @@ func (n *Node) StepMany(messages []*pb.Message) ([]error, error) {
 	}
 	for at := 0; at < len(messages); {
 		if heads := n.headsOf(messages[at]); heads != nil {
-			fail(at, n.stepKept(messages[at], heads, n.kept.copiesMessages))
+			fail(at, n.stepKept(messages[at], heads, n.entries.own != nil))
 			at++
 			continue
 		}
